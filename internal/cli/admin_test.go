@@ -11,7 +11,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/manage"
+	"hopwire/internal/cli/target"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/wait"
 )
@@ -141,24 +141,12 @@ func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
 	expect(t, exitDone, `^broker b: topic://T was deleted`, "delete", "topic://T", "-f")
 }
 
-func TestAPurgeReportsTheMessagesThatItKept(t *testing.T) {
-	t.Parallel()
-	got := describePurge("queue://Q", &manage.Purged{Dropped: 1, InFlight: 2, Transacted: 3,
-		InDoubt: 4,
-		Parked:  1})
-	want := "queue://Q: 1 message deleted; not purged: 2 in flight to a consumer or peer, 3 in open" +
-		" or prepared transactions, 4 in doubt (a peer may have them); 1 blocked send can now proceed"
-	if got != want {
-		t.Errorf("told %q, want %q", got, want)
-	}
-}
-
 func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	t.Parallel()
 	for answer, yes := range map[string]bool{"y\n": true, "YES\n": true, "n\n": false, "\n": false,
 		"": false} {
 		var out strings.Builder
-		err := confirm(t.Context(), &command.Streams{In: strings.NewReader(answer), Err: &out},
+		err := command.Ask(t.Context(), &command.Streams{In: strings.NewReader(answer), Err: &out},
 			"purge it")
 		if (err == nil) != yes || !strings.HasPrefix(out.String(), "purge it? This cannot be undone. ") {
 			t.Errorf("%q: %v, asked %q", answer, err, out.String())
@@ -171,12 +159,12 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	defer never.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	err := confirm(ctx, &command.Streams{In: typed, Err: io.Discard}, "purge it")
+	err := command.Ask(ctx, &command.Streams{In: typed, Err: io.Discard}, "purge it")
 	if command.SoFar(err) != "; nothing was changed" {
 		t.Errorf("interrupted at the question: %v", err)
 	}
-	brokers := []*localBroker{{}, {}}
-	if got, err := askAll(ctx, brokers, func(context.Context, *localBroker) (int, error) {
+	brokers := []*target.Broker{{}, {}}
+	if got, err := target.AskAll(ctx, brokers, func(context.Context, *target.Broker) (int, error) {
 		return 1, nil
 	}); err == nil || len(got) > 0 {
 		t.Errorf("interrupted before anybody is asked: %v, %v", got, err)
@@ -186,7 +174,7 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer null.Close()
-	if isInteractive(null) || isInteractive(strings.NewReader("")) {
+	if command.IsInteractive(null) || command.IsInteractive(strings.NewReader("")) {
 		t.Error("nobody sits before what is no terminal")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/logging"
 	"hopwire/internal/cli/scaffold"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/server"
@@ -65,7 +66,7 @@ type backupCommand struct {
 	Config string `arg:"" optional:"" help:"The activemq.xml of a stopped broker, or default."`
 
 	AcceptLoss bool `help:"Leave out what the store cannot read, instead of failing."`
-	brokerFlag
+	target.Flags
 	configFlags
 }
 
@@ -103,13 +104,13 @@ func (c *backupCommand) Run(ctx context.Context, s *command.Streams) error {
 
 func (c *backupCommand) source(ctx context.Context, s *command.Streams) (source, error) {
 	if c.Config == "" {
-		b, err := c.findOne(ctx)
+		b, err := c.FindOne(ctx)
 		if err != nil {
 			return nil, err
 		}
 		return b.Backup, nil
 	}
-	if c.named() || c.PID != 0 || c.DataDir != nil {
+	if c.Named() || c.PID != 0 || c.DataDir != nil {
 		return nil, command.UsageError("give either the configuration of a stopped broker, or options" +
 			" that select a running one")
 	}
@@ -227,7 +228,7 @@ func isNull(w io.Writer) bool {
 		w = o.Writer
 	}
 	f, ok := w.(*os.File)
-	return ok && !isInteractive(f)
+	return ok && !command.IsInteractive(f)
 }
 
 func printLosses(out io.Writer, s *backup.Summary) {

@@ -21,8 +21,10 @@ import (
 	"hopwire/internal/base/platform"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
+	"hopwire/internal/cli/change"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/demo"
+	"hopwire/internal/cli/lists"
 	"hopwire/internal/cli/members"
 	"hopwire/internal/cli/messaging"
 	"hopwire/internal/cli/process"
@@ -49,20 +51,20 @@ type grammar struct {
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
 	Health     healthCommand     `cmd:"" help:"Fail if a store, a listener or a bridge is down."`
-	List       listCommand       `cmd:"" help:"List queues, topics, connections and more."`
+	List       lists.List        `cmd:"" help:"List queues, topics, connections and more."`
 	History    historyCommand    `cmd:"" help:"Show the last day's backlogs and incidents."`
 	Map        mapCommand        `cmd:"" help:"Print the brokers and bridges of the network."`
 	Trace      traceCommand      `cmd:"" help:"Follow a message through the network."`
 	Report     reportCommand     `cmd:"" help:"Write one archive for a bug report, with profiles."`
-	Disconnect disconnectCommand `cmd:"" help:"Close a client's connection."`
+	Disconnect change.Disconnect `cmd:"" help:"Close a client's connection."`
 
-	DeadLetters deadLettersCommand `cmd:"" help:"Group dead letters by their origin and cause."`
+	DeadLetters lists.DeadLetters `cmd:"" help:"Group dead letters by their origin and cause."`
 
-	Move   moveCommand   `cmd:"" help:"Move the messages of a queue to another destination."`
-	Copy   copyCommand   `cmd:"" help:"Copy the messages of a queue to another destination."`
-	Retry  retryCommand  `cmd:"" help:"Move dead letters back to their queues."`
-	Pause  pauseCommand  `cmd:"" help:"Stop delivering the messages of a queue."`
-	Resume resumeCommand `cmd:"" help:"Deliver the messages of a paused queue again."`
+	Move   change.Move   `cmd:"" help:"Move the messages of a queue to another destination."`
+	Copy   change.Copy   `cmd:"" help:"Copy the messages of a queue to another destination."`
+	Retry  change.Retry  `cmd:"" help:"Move dead letters back to their queues."`
+	Pause  change.Pause  `cmd:"" help:"Stop delivering the messages of a queue."`
+	Resume change.Resume `cmd:"" help:"Deliver the messages of a paused queue again."`
 
 	Connector connectorCommand `cmd:"" help:"Start, stop, add or remove a network connector."`
 
@@ -71,11 +73,11 @@ type grammar struct {
 	Peers  peersCommand  `cmd:"" help:"Show whether each peer is linked, away or retired."`
 	Retire retireCommand `cmd:"" help:"Stop waiting for a broker that is gone for good."`
 
-	Purge         purgeCommand         `cmd:"" help:"Delete the waiting messages of a queue."`
-	Delete        deleteCommand        `cmd:"" help:"Delete an unused destination and its messages."`
-	RemoveDurable removeDurableCommand `cmd:"" help:"Delete a durable subscription and its messages."`
-	RemoveJob     removeJobCommand     `cmd:"" help:"Delete a scheduled message."`
-	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward an orphaned durable subscription."`
+	Purge         change.Purge         `cmd:"" help:"Delete the waiting messages of a queue."`
+	Delete        change.Delete        `cmd:"" help:"Delete an unused destination and its messages."`
+	RemoveDurable change.RemoveDurable `cmd:"" help:"Delete a durable subscription and its messages."`
+	RemoveJob     change.RemoveJob     `cmd:"" help:"Delete a scheduled message."`
+	AdoptDurable  change.AdoptDurable  `cmd:"" help:"Forward an orphaned durable subscription."`
 
 	Drain  messaging.Drain `cmd:"" help:"Move the messages of a running broker to Hopwire, or back."`
 	Import importCommand   `cmd:"" help:"Import the KahaDB data of a stopped ActiveMQ broker."`

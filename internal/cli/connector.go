@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/manage"
 )
@@ -17,7 +18,7 @@ const maxElementBytes = 256 << 10
 
 // connectorCommand is hopwire connector.
 type connectorCommand struct {
-	brokerFlag
+	target.Flags
 	Action string `arg:"" enum:"start,stop,add,remove" help:"start, stop, add or remove."`
 
 	Name string `arg:"" help:"@connectorName"`
@@ -25,7 +26,7 @@ type connectorCommand struct {
 
 // Run starts, stops, adds or removes a network connector of one broker.
 func (c *connectorCommand) Run(ctx context.Context, s *command.Streams) error {
-	a, err := c.findOne(ctx)
+	a, err := c.FindOne(ctx)
 	if err != nil {
 		return err
 	}

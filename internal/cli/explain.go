@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
@@ -22,7 +23,7 @@ import (
 
 // explainCommand is hopwire explain.
 type explainCommand struct {
-	brokerFlag
+	target.Flags
 	// Name is a pointer, so that an empty name, as from an unset variable, is an error.
 	Name    *string `arg:"" optional:"" name:"destination" help:"@explainDest"`
 	Message string  `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
@@ -40,12 +41,12 @@ type explainCommand struct {
 // Run prints why the messages of a queue or topic are waiting, or what needs attention.
 func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.Message == "" { // the search for a message may have to read the whole queue
-		ctx = withDeadline(ctx, s.Err)
+		ctx = target.WithDeadline(ctx, s.Err)
 	}
 	if c.Name == nil {
 		return c.listAttention(ctx, s.Out)
 	}
-	c.name = c.existingName(ctx, *c.Name)
+	c.name = c.ExistingName(ctx, *c.Name)
 	name, err := command.ParseName(c.name)
 	if err != nil {
 		return err
@@ -56,20 +57,20 @@ func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
 		return command.UsageError(fmt.Sprintf("--message needs a single destination, not %s", name))
 	}
 	if c.JSON {
-		defer func(out io.Writer) { writeJSON(out, c.collected) }(s.Out)
+		defer func(out io.Writer) { command.WriteJSON(out, c.collected) }(s.Out)
 		s, c.All = &command.Streams{In: s.In, Out: io.Discard, Err: s.Err}, true
 	}
-	brokers, missing, err := c.find(ctx)
+	brokers, missing, err := c.Find(ctx)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.explainBestSpelling(ctx, s.Out, running(brokers), name), missing)
+	return errors.Join(c.explainBestSpelling(ctx, s.Out, target.Running(brokers), name), missing)
 }
 
 // explainBestSpelling explains the name as it was typed, or else as MQTT means it. The
 // denial of a wildcard concerns every spelling, so it is the answer only if none of them exists.
 func (c *explainCommand) explainBestSpelling(ctx context.Context, out io.Writer,
-	brokers []*localBroker, name message.Destination,
+	brokers []*target.Broker, name message.Destination,
 ) error {
 	var text strings.Builder
 	err := c.explain(ctx, &text, brokers, name)
@@ -96,13 +97,13 @@ func (c *explainCommand) hasFound() bool {
 		func(x explained) bool { return !explanation.HasOnlyDenials(x.Explanation) })
 }
 
-func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*localBroker,
+func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*target.Broker,
 	name message.Destination,
 ) error {
 	if name.IsPattern() || name.IsComposite() {
 		return c.explainAll(ctx, out, brokers, name)
 	}
-	found, err := fetchExplanations(ctx, brokers, c.name, c.Message)
+	found, err := target.Explanations(ctx, brokers, c.name, c.Message)
 	sortByBacklog(found)
 	var l located
 	if !c.Local {
@@ -123,24 +124,6 @@ func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*
 	return c.notFound(ctx, brokers, name)
 }
 
-// fetchExplanations asks all brokers about a destination or message, and skips those that do not
-// have it.
-func fetchExplanations(ctx context.Context, brokers []*localBroker, name,
-	id string) ([]*manage.Explanation, error) {
-	found, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Explanation,
-		error) {
-		x, err := a.Explain(ctx, name, id)
-		if err != nil && message.KindOf(err) == message.NotFound {
-			return nil, nil
-		}
-		if err == nil {
-			x.Broker = a.among(brokers)
-		}
-		return x, err
-	})
-	return slices.DeleteFunc(found, func(x *manage.Explanation) bool { return x == nil }), err
-}
-
 // sortByBacklog sorts by the number of messages and blocked sends, largest first.
 func sortByBacklog(found []*manage.Explanation) {
 	slices.SortStableFunc(found, func(x, y *manage.Explanation) int {
@@ -151,60 +134,61 @@ func sortByBacklog(found []*manage.Explanation) {
 
 // explainAll explains the destinations of a pattern or list that have messages or blocked sends.
 // For each broker the largest come first.
-func (c *explainCommand) explainAll(ctx context.Context, out io.Writer, brokers []*localBroker,
+func (c *explainCommand) explainAll(ctx context.Context, out io.Writer, brokers []*target.Broker,
 	name message.Destination,
 ) error {
 	type taken struct {
-		of    *localBroker
+		of    *target.Broker
 		dests []manage.Destination // those with something to explain
 		all   int
 	}
-	list, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (t taken, err error) {
-		st, err := a.Status(ctx)
-		if err != nil {
-			return t, err
-		}
-		t.of = a
-		for _, d := range (statusView{All: true}).destinations(st.Destinations) {
-			if !matchesName(name, d.Name) {
-				continue
+	list, err := target.AskAll(ctx, brokers,
+		func(ctx context.Context, a *target.Broker) (t taken, err error) {
+			st, err := a.Status(ctx)
+			if err != nil {
+				return t, err
 			}
-			t.all++
-			if d.Size+d.Scheduled > 0 || d.Parked > 0 || strings.HasPrefix(d.Name, "topic://") &&
-				slices.ContainsFunc(st.Subscriptions, func(x manage.Subscription) bool {
-					to, _ := message.ParseDestination(x.Destination, message.Topic)
-					return x.Size > 0 && matchesName(to, d.Name)
-				}) {
-				t.dests = append(t.dests, d)
+			t.of = a
+			for _, d := range (statusView{All: true}).destinations(st.Destinations) {
+				if !matchesName(name, d.Name) {
+					continue
+				}
+				t.all++
+				if d.Size+d.Scheduled > 0 || d.Parked > 0 || strings.HasPrefix(d.Name, "topic://") &&
+					slices.ContainsFunc(st.Subscriptions, func(x manage.Subscription) bool {
+						to, _ := message.ParseDestination(x.Destination, message.Topic)
+						return x.Size > 0 && matchesName(to, d.Name)
+					}) {
+					t.dests = append(t.dests, d)
+				}
 			}
-		}
-		return t, nil
-	})
+			return t, nil
+		})
 	all := 0
 	for _, t := range list {
 		all += t.all
 		shown, more := firstFew(c.All, t.dests, maxListed)
 		for _, d := range shown {
-			found, failed := fetchExplanations(ctx, []*localBroker{t.of}, d.Name, "")
+			found, failed := target.Explanations(ctx, []*target.Broker{t.of}, d.Name, "")
 			err = errors.Join(err, failed)
 			if failed != nil {
 				break // continue with the other brokers
 			}
 			for _, x := range found {
-				x.Broker = t.of.among(brokers)
+				x.Broker = t.of.Among(brokers)
 				c.print(out, x)
 			}
 		}
-		andMore(out, more, "destination", " on broker "+t.of.among(brokers)+" matching "+c.name,
+		andMore(out, more, "destination", " on broker "+t.of.Among(brokers)+" matching "+c.name,
 			"hopwire explain --all")
 		if quiet := t.all - len(t.dests); quiet > 0 {
-			terminal.Fprintf(out, "broker %s  %s matches %s without messages\n", t.of.among(brokers), name,
+			terminal.Fprintf(out, "broker %s  %s matches %s without messages\n", t.of.Among(brokers), name,
 				plural.Of(quiet, command.TextIf(len(t.dests) > 0, "more ")+"destination"))
 		}
 	}
 	if all == 0 && err == nil {
 		return message.Errorf(message.NotFound, "no running broker has a destination matching %s"+
-			" (asked: %s)", name, names(brokers))
+			" (asked: %s)", name, target.Names(brokers))
 	}
 	return err
 }
@@ -218,7 +202,7 @@ func matchesName(name message.Destination, dest string) bool {
 }
 
 // notFound returns the error for a missing destination or message, with hints about similar names.
-func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
+func (c *explainCommand) notFound(ctx context.Context, brokers []*target.Broker,
 	name message.Destination,
 ) error {
 	what := name.String()
@@ -227,9 +211,9 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 	}
 	if c.Message != "" {
 		return message.Errorf(message.NotFound, "no running broker has message %s on %s (asked: %s);"+
-			" hopwire trace shows where a message has gone", c.Message, what, names(brokers))
+			" hopwire trace shows where a message has gone", c.Message, what, target.Names(brokers))
 	}
-	list, err := statusOfAll(ctx, brokers)
+	list, err := target.StatusOfAll(ctx, brokers)
 	if err != nil {
 		return err
 	}
@@ -240,7 +224,7 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 	var near, have, subs []string
 	topic := ""
 	for _, st := range list {
-		dests := destinationsOf(st)
+		dests := target.DestinationsOf(st)
 		near = append(near, dests...)
 		if slices.Contains(dests, other.String()) {
 			have = append(have, st.Broker)
@@ -271,7 +255,8 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 		what += " (a wildcard must be a whole element: A.* matches one element, A.> any number)"
 	}
 	return message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s", what,
-		names(brokers), command.DidYouMean(name.String(), near), otherUsersHint(control.Others(ctx)))
+		target.Names(brokers), command.DidYouMean(name.String(),
+			near), target.OtherUsersHint(control.Others(ctx)))
 }
 
 // otherLeadingSlash adds a leading slash to an MQTT filter or removes it, and reports whether the

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
@@ -21,18 +22,18 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 	if c.Message != "" {
 		return command.UsageError("--message needs the name of the message's destination")
 	}
-	brokers, missing, err := c.find(ctx)
+	brokers, missing, err := c.Find(ctx)
 	if err != nil {
 		return err
 	}
-	answers, err := askAll(askingPeers(ctx), brokers,
-		func(ctx context.Context, a *localBroker) (*operate.NetworkAttention, error) {
+	answers, err := target.AskAll(target.AskingPeers(ctx), brokers,
+		func(ctx context.Context, a *target.Broker) (*operate.NetworkAttention, error) {
 			return fetchAttention(ctx, a, c.Local)
 		})
 	all := operate.MergeAttention(answers)
 	switch {
 	case c.JSON:
-		writeJSON(out, all)
+		command.WriteJSON(out, all)
 	case len(all.Brokers) > 0:
 		c.printAttention(out, all)
 	}
@@ -40,9 +41,9 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 }
 
 // fetchAttention also answers for a broker that waits to start, or whose version has no such list.
-func fetchAttention(ctx context.Context, a *localBroker, local bool,
+func fetchAttention(ctx context.Context, a *target.Broker, local bool,
 ) (*operate.NetworkAttention, error) {
-	if !a.isStarting() {
+	if !a.IsStarting() {
 		x, err := a.Attention(ctx, operate.AttentionQuery{Local: local})
 		if !errors.Is(err, errors.ErrUnsupported) {
 			return x, err
@@ -52,8 +53,8 @@ func fetchAttention(ctx context.Context, a *localBroker, local bool,
 	if err != nil {
 		return nil, err
 	}
-	if a.isStarting() && s.Waits != "" {
-		return slaveAttention(ctx, a, s, local), nil
+	if a.IsStarting() && s.Waits != "" {
+		return target.SlaveAttention(ctx, a, s, local), nil
 	}
 	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}
 	x.Add(operate.FindingsOf(s)...)

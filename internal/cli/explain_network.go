@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
@@ -32,16 +33,16 @@ type located struct {
 
 // locate asks the networks of the local brokers, first those of the brokers that have explanations.
 // It leaves out a broker that fails, such as an older version: its own explanation stands.
-func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
+func (c *explainCommand) locate(ctx context.Context, brokers []*target.Broker,
 	found []*manage.Explanation) (l located) {
-	ctx, cancel := forAddition(ctx)
+	ctx, cancel := target.ForAddition(ctx)
 	defer cancel()
 	local, covered := map[string]bool{}, map[string]bool{}
 	listed := map[operate.Unanswered]bool{}
-	var order []*localBroker
+	var order []*target.Broker
 	for _, x := range found {
 		order = append(order, brokers[slices.IndexFunc(brokers,
-			func(a *localBroker) bool { return a.among(brokers) == x.Broker })])
+			func(a *target.Broker) bool { return a.Among(brokers) == x.Broker })])
 	}
 	for _, a := range brokers {
 		local[a.Name] = true
@@ -50,7 +51,7 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 		order = brokers
 	}
 	for _, a := range order {
-		if a.err != nil || covered[a.among(brokers)] {
+		if a.Err != nil || covered[a.Among(brokers)] {
 			continue
 		}
 		x, err := a.Locate(ctx, c.name, c.Message)
@@ -84,12 +85,12 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 
 // askDirectly completes the answer of a broker whose cause is on a broker that it cannot ask. That
 // one may run on this machine, where the user has the right to ask it.
-func (c *explainCommand) askDirectly(ctx context.Context, asked *localBroker, x *operate.Location,
+func (c *explainCommand) askDirectly(ctx context.Context, asked *target.Broker, x *operate.Location,
 ) *operate.Location {
 	if asked.URL != "" {
 		return x
 	}
-	other, err := brokerFlag{Broker: []string{x.Cause.Broker}, DataDir: c.DataDir}.findOne(ctx)
+	other, err := target.Flags{Broker: []string{x.Cause.Broker}, DataDir: c.DataDir}.FindOne(ctx)
 	if err != nil {
 		return x
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/cli/lists"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/wait"
 )
@@ -77,7 +78,7 @@ func retryOneGroup(t *testing.T, at string) {
 	for queue, count := range map[string]string{"X": "3", "Y": "2"} {
 		expect(t, exitDone, `sent`, "producer", at, queue, "--messageCount", count, "--msgTTL=1")
 	}
-	var reports []deadLetterReport
+	var reports []lists.DeadLetterReport
 	wait.For(t, wait.Timeout, "dead letters", func() (string, bool) {
 		out, _ := play(t, "dead-letters", "--json")
 		return out, json.Unmarshal([]byte(out), &reports) == nil && reports[0].Total == 5

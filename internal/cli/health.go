@@ -11,14 +11,15 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
 // healthCommand is hopwire health.
 type healthCommand struct {
-	brokerFlag
-	jsonFlag
+	target.Flags
+	command.JSONFlag
 	Probe  *string `enum:"live,ready" placeholder:"KIND" xor:"depth" help:"@healthProbe"`
 	Strict bool    `xor:"depth" help:"Also fail if a broker has a critical finding."`
 }
@@ -34,13 +35,13 @@ type healthReport struct {
 
 // Run checks the selected brokers.
 func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
 	all, err := c.judge(ctx, brokers)
 	if c.JSON {
-		writeJSON(s.Out, manage.List[*healthReport](all))
+		command.WriteJSON(s.Out, manage.List[*healthReport](all))
 	}
 	failed := false
 	for _, h := range all {
@@ -106,14 +107,15 @@ func (h *healthReport) hasPrinted(f *operate.Finding) bool {
 		func(p operate.Problem) bool { return strings.HasPrefix(p.Text, f.Text) })
 }
 
-func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
+func (c *healthCommand) judge(ctx context.Context, brokers []*target.Broker,
 ) ([]*healthReport, error) {
 	if c.Probe != nil {
-		return askAll(ctx, brokers, func(_ context.Context, a *localBroker) (*healthReport, error) {
-			return &healthReport{Health: probe(a, *c.Probe == "ready")}, nil
-		})
+		return target.AskAll(ctx, brokers,
+			func(_ context.Context, a *target.Broker) (*healthReport, error) {
+				return &healthReport{Health: probe(a, *c.Probe == "ready")}, nil
+			})
 	}
-	all, err := askAll(ctx, brokers, fetchHealth)
+	all, err := target.AskAll(ctx, brokers, fetchHealth)
 	for _, h := range all {
 		isMaster := func(other *healthReport) bool { return slaveOf(h.status, other.status) }
 		if slices.ContainsFunc(all, isMaster) { // which has the findings
@@ -125,7 +127,7 @@ func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
 
 // fetchHealth does not fail for lack of the findings, because supervisors restart a broker by the
 // exit code.
-func fetchHealth(ctx context.Context, a *localBroker) (*healthReport, error) {
+func fetchHealth(ctx context.Context, a *target.Broker) (*healthReport, error) {
 	st, err := a.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -160,9 +162,9 @@ func slaveOf(slave, master *manage.Status) bool {
 
 // probe judges a broker that has answered a ping, as the HTTP probes do: a full store or a bridge
 // that is down is no reason to restart it.
-func probe(a *localBroker, ready bool) operate.Health {
-	problem := a.presence.NotLive
-	switch p := a.presence; {
+func probe(a *target.Broker, ready bool) operate.Health {
+	problem := a.Presence.NotLive
+	switch p := a.Presence; {
 	case problem != "":
 	case ready && p.Waits != "":
 		return operate.HealthOf(&manage.Status{Broker: a.Name, Waits: p.Waits})

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
@@ -18,7 +19,7 @@ import (
 
 // historyCommand is hopwire history.
 type historyCommand struct {
-	brokerFlag
+	target.Flags
 	Destination string `arg:"" optional:"" help:"@historyDest"`
 
 	Bridge string        `placeholder:"PEER" help:"Show the bridges to this broker instead."`
@@ -29,25 +30,25 @@ type historyCommand struct {
 
 // Run prints the history of each selected broker.
 func (c *historyCommand) Run(ctx context.Context, s *command.Streams) error {
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
 	// A slave of a group has the times when it was the master.
-	started := preferStarted(brokers)
-	masters := slices.DeleteFunc(withMasters(brokers),
-		func(a *localBroker) bool { return !a.throughSlave })
-	brokers = slices.DeleteFunc(slices.Clone(brokers), func(a *localBroker) bool {
-		if a.URL != "" && a.standsForMaster() {
+	started := target.PreferStarted(brokers)
+	masters := slices.DeleteFunc(target.WithMasters(brokers),
+		func(a *target.Broker) bool { return !a.ThroughSlave })
+	brokers = slices.DeleteFunc(slices.Clone(brokers), func(a *target.Broker) bool {
+		if a.URL != "" && a.StandsForMaster() {
 			return true // a slave has its own history only on its socket
 		}
-		return !slices.Contains(started, a) && a.presence.Group == nil
+		return !slices.Contains(started, a) && a.Presence.Group == nil
 	})
-	ask := func(ctx context.Context, a *localBroker) (historyAnswer, error) {
-		return c.ask(ctx, a.Client, a.among(slices.Concat(brokers, masters)))
+	ask := func(ctx context.Context, a *target.Broker) (historyAnswer, error) {
+		return c.ask(ctx, a.Client, a.Among(slices.Concat(brokers, masters)))
 	}
-	answers, err := askAll(ctx, brokers, ask)
-	ofMasters, unknown := askAll(ctx, masters, ask)
+	answers, err := target.AskAll(ctx, brokers, ask)
+	ofMasters, unknown := target.AskAll(ctx, masters, ask)
 	if unknown != nil && len(answers) > 0 { // the slave's own history is still worth having
 		terminal.Fprintf(s.Err, "the master's history is unknown: %v\n", unknown)
 		unknown = nil

@@ -72,7 +72,7 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 		return command.UsageError("--mesh needs the machines' names, as in --hosts mq1,mq2,mq3")
 	case len(c.Hosts) > 1 && !c.Mesh && !c.Replicated:
 		return command.UsageError("say how the hosts work together: --replicated, so that messages" +
-			" survive the loss of a host, or --mesh, so that all hosts serve clients")
+			" survive the loss of a host, or --mesh, so that the hosts share the load")
 	case hasHosts:
 		err = c.createCluster(s.Out)
 	case len(c.Add) > 0 || hasSite:

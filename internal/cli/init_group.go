@@ -15,16 +15,17 @@ import (
 	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/members"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
 // runningGroup is the replicated group of a cluster's directory, behind its hosts' HTTP ports.
-type runningGroup struct{ remoteFlags }
+type runningGroup struct{ target.Remote }
 
 func groupAt(c *cluster.Cluster, hosts []string) runningGroup {
-	remote := remoteFlags{User: cluster.ConsoleUser,
+	remote := target.Remote{User: cluster.ConsoleUser,
 		CA:           filepath.Join(filepath.Dir(c.ConfigFile(hosts[0])), cluster.TrustFile),
 		PasswordFile: filepath.Join(c.Dir, cluster.ConsolePasswordFile)}
 	for _, host := range hosts {
@@ -35,33 +36,15 @@ func groupAt(c *cluster.Cluster, hosts []string) runningGroup {
 
 // member returns the member that knows most about the group.
 func (g runningGroup) member(ctx context.Context) (members.Broker, error) {
-	brokers, err := g.dialCluster(ctx, g.URLs)
+	brokers, err := g.DialCluster(ctx, g.URLs)
 	if err != nil {
 		return members.Broker{}, err
 	}
-	best := bestMember(brokers)
+	best := target.BestMember(brokers)
 	if best == nil {
-		return members.Broker{}, cmp.Or(brokers[0].err, errors.New("no host has opened its store"))
+		return members.Broker{}, cmp.Or(brokers[0].Err, errors.New("no host has opened its store"))
 	}
-	return members.Broker{Client: best.Client, Presence: best.presence}, nil
-}
-
-// bestMember returns the master among some brokers, or else a member that knows it, or else any
-// member of a group. It returns nil if no member has answered.
-func bestMember(brokers []*localBroker) *localBroker {
-	for _, suits := range []func(*manage.Group) bool{
-		func(g *manage.Group) bool { return g.Role == manage.RoleMaster && g.Problem == "" },
-		func(g *manage.Group) bool { return g.Master != "" && g.Problem == "" },
-		func(g *manage.Group) bool { return g.BestCopy != "" },
-		func(*manage.Group) bool { return true },
-	} {
-		for _, b := range brokers {
-			if b.err == nil && b.presence.Group != nil && suits(b.presence.Group) {
-				return b
-			}
-		}
-	}
-	return nil
+	return members.Broker{Client: best.Client, Presence: best.Presence}, nil
 }
 
 // roleOf returns a host's role in a group, or "" if it is no member.

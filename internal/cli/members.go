@@ -5,12 +5,13 @@ import (
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/members"
+	"hopwire/internal/cli/target"
 )
 
 // membersCommand is hopwire members.
 type membersCommand struct {
-	brokerFlag
-	jsonFlag
+	target.Flags
+	command.JSONFlag
 	members.Request `embed:""`
 }
 
@@ -19,13 +20,13 @@ func (c *membersCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err := c.Check(c.JSON); err != nil {
 		return err
 	}
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
-	answered, silent := askAll(ctx, brokers,
-		func(_ context.Context, a *localBroker) (members.Broker, error) {
-			return members.Broker{Client: a.Client, Presence: a.presence}, nil
+	answered, silent := target.AskAll(ctx, brokers,
+		func(_ context.Context, a *target.Broker) (members.Broker, error) {
+			return members.Broker{Client: a.Client, Presence: a.Presence}, nil
 		})
 	groups, err := members.OnePerGroup(answered)
 	switch {
@@ -36,7 +37,7 @@ func (c *membersCommand) Run(ctx context.Context, s *command.Streams) error {
 	case c.IsChange(): // a member that hangs must not keep its master from removing it
 		return c.Change(ctx, s.Out, groups)
 	case c.JSON:
-		writeJSON(s.Out, members.Views(groups))
+		command.WriteJSON(s.Out, members.Views(groups))
 	default:
 		members.Print(s.Out, groups)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
 )
@@ -83,7 +84,7 @@ func TestClientsAreListedAndDisconnected(t *testing.T) {
 	expect(t, exitUsage, `--sort for durables takes one of name, `, "list", "durables", "--sort", "x")
 	expect(t, exitUsage, `list takes queues, .* hopwire status`, "list")
 	text, _ := play(t, "list", "connections", "--json", "-d", "topic://news")
-	var lists []listing[operate.Connection]
+	var lists []command.Listing[operate.Connection]
 	if err := json.Unmarshal([]byte(text), &lists); err != nil || len(lists[0].Items) != 1 ||
 		lists[0].Items[0].Unacknowledged != 1 {
 		t.Fatalf("%v: %s", err, text)

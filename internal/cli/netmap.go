@@ -15,13 +15,14 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 )
 
 // mapCommand is hopwire map.
 type mapCommand struct {
-	brokerFlag
+	target.Flags
 	JSON bool `xor:"format" help:"Print JSON."`
 	All  bool `short:"a" help:"List every broker and bridge of a large network."`
 	DOT  bool `xor:"format" help:"Print a graph for Graphviz."`
@@ -29,21 +30,21 @@ type mapCommand struct {
 
 // Run prints the network.
 func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
-	brokers = running(brokers)
-	all, err := askAll(ctx, brokers, fetchMap)
+	brokers = target.Running(brokers)
+	all, err := target.AskAll(ctx, brokers, fetchMap)
 	for _, a := range brokers {
-		if a.err == nil && a.isStarting() {
+		if a.Err == nil && a.IsStarting() {
 			terminal.Fprintf(s.Err, "broker %s has not started, so its queues and bridges are unknown: %s\n",
-				a.among(brokers), a.presence.Waits)
+				a.Among(brokers), a.Presence.Waits)
 		}
 	}
 	switch m := operate.MergeMaps(all); {
 	case c.JSON:
-		writeJSON(s.Out, m)
+		command.WriteJSON(s.Out, m)
 	case c.DOT:
 		printDOT(s.Out, m)
 	default:
@@ -54,8 +55,8 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 
 // fetchMap returns a broker's map. A broker that waits to start, or whose version makes none, is
 // shown with its neighbours.
-func fetchMap(ctx context.Context, a *localBroker) (*operate.Map, error) {
-	if m, err := a.Map(ctx); !a.isStarting() && !errors.Is(err, errors.ErrUnsupported) {
+func fetchMap(ctx context.Context, a *target.Broker) (*operate.Map, error) {
+	if m, err := a.Map(ctx); !a.IsStarting() && !errors.Is(err, errors.ErrUnsupported) {
 		return m, err
 	}
 	s, err := a.Status(ctx)
@@ -79,8 +80,9 @@ func printMap(out io.Writer, m operate.Map, all bool) {
 	terminal.Fprintln(w, "brokers")
 	for _, k := range groupRows(m.Brokers, all, brokerKind) {
 		for _, b := range k.shown {
-			printRow(w, []string{b.Name, notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"),
-				describeReport(b.Report))})
+			command.PrintRow(w,
+				[]string{b.Name, command.Notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"),
+					describeReport(b.Report))})
 		}
 		andMore(w, k.more, "broker", " "+k.key, mapAllCommand)
 	}
@@ -92,7 +94,8 @@ func printMap(out io.Writer, m operate.Map, all bool) {
 			if b.Duplex {
 				arrow, counts = " <-> ", counts+", "+describeFlow("received", b.Returned, b.Back)
 			}
-			printRow(w, []string{b.From + arrow + b.To, b.Connector, b.State, notes(counts, b.Error)})
+			command.PrintRow(w,
+				[]string{b.From + arrow + b.To, b.Connector, b.State, command.Notes(counts, b.Error)})
 		}
 		andMore(w, k.more, "bridge", " "+k.key, mapAllCommand)
 	}
@@ -145,7 +148,7 @@ func describeReport(r *operate.MapReport) string {
 	if len(r.Busiest) > 0 && r.Busiest[0].Size > 0 {
 		q := r.Busiest[0]
 		text += fmt.Sprintf(", most in %s (%s)", q.Name,
-			notes(strconv.FormatInt(q.Size, 10), strings.Join(q.Waits, ", ")))
+			command.Notes(strconv.FormatInt(q.Size, 10), strings.Join(q.Waits, ", ")))
 	}
 	if a := r.Attention; a != nil && a.Total() > 0 {
 		text += "; " + explanation.CountFindings(a)
@@ -154,7 +157,7 @@ func describeReport(r *operate.MapReport) string {
 }
 
 func describeFlow(verb string, total int64, f operate.Flow) string {
-	details := notes(command.TextIf(f.PerSecond > 0, fmt.Sprintf("%.1f/s", f.PerSecond)),
+	details := command.Notes(command.TextIf(f.PerSecond > 0, fmt.Sprintf("%.1f/s", f.PerSecond)),
 		command.TextIf(f.Backlog > 0, fmt.Sprintf("%d waiting, lag %s", f.Backlog, age(f.LagMs))))
 	return fmt.Sprintf("%s %d%s", verb, total, command.TextIf(details != "", " ("+details+")"))
 }
@@ -181,7 +184,7 @@ func printDOT(out io.Writer, m operate.Map) {
 	for _, b := range m.Bridges {
 		down := b.State != bridge.Running.String()
 		terminal.Fprintf(out, "  %s -> %s [label=%s%s%s];\n", quote(b.From), quote(b.To),
-			quote(notes(b.Connector, command.TextIf(down, b.State))),
+			quote(command.Notes(b.Connector, command.TextIf(down, b.State))),
 			command.TextIf(b.Duplex, ", dir=both"),
 			command.TextIf(down || b.Out.Blocked+b.Back.Blocked != "", ", color=red"))
 	}

@@ -57,7 +57,8 @@ func addressHint(node *kong.Node) string {
 	}
 	switch {
 	case has("brokerUrl"):
-		return "connects as a client, so give the broker's URL with --brokerUrl tcp://HOST:PORT"
+		return "connects as a client, so give --broker NAME, or the broker's URL with" +
+			" --brokerUrl tcp://HOST:PORT"
 	case has("url"):
 		return "manages a running broker, so select a local one with --broker NAME, or a remote one" +
 			" by its HTTP port with --url http://HOST:8161"

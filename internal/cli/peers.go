@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
@@ -17,7 +18,7 @@ import (
 
 // peersCommand is hopwire peers.
 type peersCommand struct {
-	brokerFlag
+	target.Flags
 	JSON bool `help:"Print JSON."`
 }
 
@@ -26,26 +27,27 @@ type peersReport struct {
 	Broker string                        `json:"broker"`
 	Peers  manage.List[manage.KnownPeer] `json:"peers"`
 
-	of *localBroker
+	of *target.Broker
 }
 
-func (f brokerFlag) readPeers(ctx context.Context) ([]peersReport, error) {
-	brokers, err := f.findAll(ctx)
+func readPeers(ctx context.Context, f target.Flags) ([]peersReport, error) {
+	brokers, err := f.FindAll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	brokers = running(brokers)
-	return askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (peersReport, error) {
-		peers, err := a.KnownPeers(ctx)
-		return peersReport{a.among(brokers), peers, a}, err
-	})
+	brokers = target.Running(brokers)
+	return target.AskAll(ctx, brokers,
+		func(ctx context.Context, a *target.Broker) (peersReport, error) {
+			peers, err := a.KnownPeers(ctx)
+			return peersReport{a.Among(brokers), peers, a}, err
+		})
 }
 
 // Run lists the peers of the selected brokers.
 func (c *peersCommand) Run(ctx context.Context, s *command.Streams) error {
-	reports, err := c.readPeers(ctx)
+	reports, err := readPeers(ctx, c.Flags)
 	if c.JSON && len(reports) > 0 {
-		writeJSON(s.Out, reports)
+		command.WriteJSON(s.Out, reports)
 		return err
 	}
 	for _, r := range reports {
@@ -65,21 +67,21 @@ func printPeers(out io.Writer, r peersReport) {
 	for _, p := range r.Peers {
 		away := command.TextIf(p.State == string(network.PeerAway), "for "+command.Age(p.AwayMs))
 		terminal.Fprintf(table, "  %s\t%s\t%s\t%s\n", p.Name, p.State, p.ID,
-			notes(away, network.RetireCause(p.Cause).Text(), p.Waiting()))
+			command.Notes(away, network.RetireCause(p.Cause).Text(), p.Waiting()))
 	}
 	_ = table.Flush() // like the other output, it may go to a closed pipe
 }
 
 // retireCommand is hopwire retire.
 type retireCommand struct {
-	brokerFlag
-	forceFlag
+	target.Flags
+	command.ForceFlag
 	Peer string `arg:"" name:"peer" help:"The name or the id of the broker that is gone."`
 }
 
 // Run retires a peer. One broker that knows it suffices, because that tells the others.
 func (c *retireCommand) Run(ctx context.Context, s *command.Streams) error {
-	reports, err := c.readPeers(ctx)
+	reports, err := readPeers(ctx, c.Flags)
 	if err != nil {
 		return err
 	}
@@ -88,7 +90,7 @@ func (c *retireCommand) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	if !isLinked { // otherwise the broker refuses, and says why
-		if err := c.confirmOrForce(ctx, s, "retire broker "+c.Peer+" on all brokers"); err != nil {
+		if err := c.Confirm(ctx, s, "retire broker "+c.Peer+" on all brokers"); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/report"
 )
@@ -22,7 +23,7 @@ import (
 type reportCommand struct {
 	File string        `arg:"" optional:"" help:"@reportFile"`
 	CPU  time.Duration `name:"cpu" default:"5s" help:"Profile the CPU for this long, from 0 to 1m."`
-	brokerFlag
+	target.Flags
 }
 
 // Run writes the archive. It succeeds if any broker has answered.
@@ -31,7 +32,7 @@ func (c *reportCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err := c.checkArguments(path, s); err != nil {
 		return err
 	}
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
@@ -90,32 +91,32 @@ func (c *reportCommand) checkArguments(path string, s *command.Streams) error {
 // reportRequest asks a broker for its own report, or for that of another member.
 type reportRequest struct {
 	name   string
-	broker *localBroker
+	broker *target.Broker
 	query  operate.ReportQuery
 }
 
 // reportRequests returns a request for each broker, and then one for each other member of their
 // groups.
-func reportRequests(brokers []*localBroker, cpu time.Duration) (all []reportRequest) {
+func reportRequests(brokers []*target.Broker, cpu time.Duration) (all []reportRequest) {
 	for i, a := range brokers {
 		r := reportRequest{name: a.Name, broker: a, query: operate.ReportQuery{CPU: cpu}}
 		switch {
-		case a.presence != nil && a.presence.Group != nil:
-			r.name += " at " + a.presence.Group.Address
+		case a.Presence != nil && a.Presence.Group != nil:
+			r.name += " at " + a.Presence.Group.Address
 		case a.PID != 0:
 			r.name += fmt.Sprintf(" pid %d", a.PID)
 		}
-		sharesProcess := func(b *localBroker) bool { return b.URL == a.URL && b.PID == a.PID }
+		sharesProcess := func(b *target.Broker) bool { return b.URL == a.URL && b.PID == a.PID }
 		if slices.ContainsFunc(brokers[:i], sharesProcess) {
 			r.query.CPU = 0 // the first broker's profile covers the process
 		}
 		all = append(all, r)
 	}
 	for _, a := range brokers {
-		if a.presence == nil || a.presence.Group == nil {
+		if a.Presence == nil || a.Presence.Group == nil {
 			continue
 		}
-		for _, m := range a.presence.Group.Members {
+		for _, m := range a.Presence.Group.Members {
 			name := a.Name + " at " + m.Address
 			if !slices.ContainsFunc(all, func(r reportRequest) bool { return r.name == name }) {
 				all = append(all, reportRequest{name, a, operate.ReportQuery{CPU: cpu, Member: m.Address}})
@@ -131,8 +132,8 @@ func collectReports(ctx context.Context, requests []reportRequest) []report.Fold
 	g := rungroup.New(ctx)
 	defer g.Stop()
 	for i, r := range requests {
-		folders[i] = report.Folder{Name: r.name, Err: r.broker.err}
-		if r.broker.err != nil {
+		folders[i] = report.Folder{Name: r.name, Err: r.broker.Err}
+		if r.broker.Err != nil {
 			continue
 		}
 		g.Go("report", func(ctx context.Context) error {

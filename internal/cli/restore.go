@@ -31,7 +31,7 @@ func (c *restoreCommand) Run(ctx context.Context, s *command.Streams) error {
 			" broker that hopwire start runs without a file")
 	}
 	if c.File == standardStream {
-		if isInteractive(s.In) {
+		if command.IsInteractive(s.In) {
 			return command.UsageError("a backup is not text; redirect the input, or name a file")
 		}
 		return c.run(ctx, s, interruptibleReader(ctx, s.In), nil)

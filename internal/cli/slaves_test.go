@@ -114,6 +114,7 @@ func TestASlaveAnswersForItsMasterWithTheSameRights(t *testing.T) {
 	s.api(http.StatusOK, ``, "operator", "/api/v1/destinations/purge",
 		`{"name":"q"}`)
 	s.command(exitDone, `^ *queue://q +0 `, "list", "queues")
+	s.askNetwork()
 	for _, m := range s.group {
 		if m.LogHas("impostor") || m.LogHas("hunter22") || m.LogHas(groupToken) {
 			t.Errorf("the log has a secret, or an operator that a client has named:\n%s", m.Log(50))

@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
 	"hopwire/internal/cli/members"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
@@ -26,7 +27,7 @@ import (
 
 // statusCommand is hopwire status.
 type statusCommand struct {
-	brokerFlag
+	target.Flags
 	statusView
 	JSON bool `help:"Print the full status as a JSON array."`
 }
@@ -62,10 +63,10 @@ const statusAllCommand = "hopwire status --all"
 
 // Run prints the status of the selected brokers.
 func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
-	brokers, missing, err := c.find(ctx)
+	brokers, missing, err := c.Find(ctx)
 	var all []*manage.Status
 	if err == nil {
-		all, err = statusOfAll(ctx, brokers)
+		all, err = target.StatusOfAll(ctx, brokers)
 		err = errors.Join(missing, err)
 	}
 	sortBrokers(all)
@@ -74,7 +75,7 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 		for _, st := range all {
 			list = append(list, withMasterStatus(ctx, brokers, st))
 		}
-		writeJSON(s.Out, list)
+		command.WriteJSON(s.Out, list)
 		return err
 	}
 	for i, status := range all {
@@ -85,18 +86,18 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 		printFindings(ctx, s.Out, brokerOf(brokers, status), status)
 		c.printMaster(ctx, s.Out, brokers, status)
 	}
-	if same := sameNames(all, control.Others(ctx)); len(same) > 0 {
+	if same := target.SameNames(all, control.Others(ctx)); len(same) > 0 {
 		terminal.Fprintf(s.Out, "\n%s\n", terminal.Lines(same))
 	}
 	return err
 }
 
 // brokerOf returns the broker that has given a status, or nil.
-func brokerOf(brokers []*localBroker, st *manage.Status) *localBroker {
+func brokerOf(brokers []*target.Broker, st *manage.Status) *target.Broker {
 	// Members in containers have the same name and process id.
-	i := slices.IndexFunc(brokers, func(a *localBroker) bool {
-		if a.presence != nil && a.presence.Group != nil && st.Group != nil {
-			return a.Name == st.Broker && a.presence.Group.Address == st.Group.Address
+	i := slices.IndexFunc(brokers, func(a *target.Broker) bool {
+		if a.Presence != nil && a.Presence.Group != nil && st.Group != nil {
+			return a.Name == st.Broker && a.Presence.Group.Address == st.Group.Address
 		}
 		return a.Name == st.Broker && a.PID == st.PID
 	})
@@ -114,12 +115,12 @@ type statusWithMaster struct {
 	MasterError string         `json:"masterError,omitempty"`
 }
 
-func withMasterStatus(ctx context.Context, brokers []*localBroker, st *manage.Status,
+func withMasterStatus(ctx context.Context, brokers []*target.Broker, st *manage.Status,
 ) statusWithMaster {
 	out := statusWithMaster{Status: st}
-	if a := brokerOf(brokers, st); a != nil && st.Waits != "" && a.standsForMaster() {
+	if a := brokerOf(brokers, st); a != nil && st.Waits != "" && a.StandsForMaster() {
 		var err error
-		if out.Master, err = a.masterStatus(ctx); err != nil {
+		if out.Master, err = a.MasterStatus(ctx); err != nil {
 			out.MasterError = err.Error()
 		}
 	}
@@ -127,13 +128,13 @@ func withMasterStatus(ctx context.Context, brokers []*localBroker, st *manage.St
 }
 
 // printMaster prints the status of a slave's master, unless that is selected too.
-func (c *statusCommand) printMaster(ctx context.Context, out io.Writer, brokers []*localBroker,
+func (c *statusCommand) printMaster(ctx context.Context, out io.Writer, brokers []*target.Broker,
 	slave *manage.Status) {
 	switch x := withMasterStatus(ctx, brokers, slave); {
 	case x.Master != nil:
 		terminal.Fprintln(out)
 		printStatus(out, x.Master, c.statusView)
-		printFindings(ctx, out, brokerOf(brokers, slave).master(), x.Master)
+		printFindings(ctx, out, brokerOf(brokers, slave).AsMaster(), x.Master)
 	case x.MasterError != "":
 		terminal.Fprintf(out, "  the master's status is unknown: %s\n", x.MasterError)
 	}
@@ -144,7 +145,7 @@ const maxStatusFindings = 5
 
 // printFindings prints the worst findings of the broker that has a status. A broker that waits to
 // start, or whose version has none, prints nothing.
-func printFindings(ctx context.Context, out io.Writer, b *localBroker, st *manage.Status) {
+func printFindings(ctx context.Context, out io.Writer, b *target.Broker, st *manage.Status) {
 	if b == nil || st.Waits != "" {
 		return
 	}

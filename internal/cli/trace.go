@@ -12,13 +12,14 @@ import (
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 )
 
 // traceCommand is hopwire trace.
 type traceCommand struct {
-	brokerFlag
+	target.Flags
 	ID            string `arg:"" optional:"" name:"message-id" help:"The JMSMessageID."`
 	CorrelationID string `short:"c" placeholder:"ID" help:"Follow the messages with this id instead."`
 	JSON          bool   `help:"Print JSON."`
@@ -37,11 +38,11 @@ func (c *traceCommand) Run(ctx context.Context, s *command.Streams) error {
 	case c.Sample != nil && *c.Sample < 1:
 		return command.UsageError("--sample must be 1 or more")
 	}
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
-	switch brokers = running(brokers); {
+	switch brokers = target.Running(brokers); {
 	case c.On:
 		return setTracing(ctx, s.Out, brokers, 1)
 	case c.Sample != nil:
@@ -50,16 +51,17 @@ func (c *traceCommand) Run(ctx context.Context, s *command.Streams) error {
 		return setTracing(ctx, s.Out, brokers, 0)
 	}
 	q := operate.TraceQuery{MessageID: c.ID, CorrelationID: c.CorrelationID}
-	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*operate.Trace,
-		error) {
-		return a.Trace(ctx, q)
-	})
+	all, err := target.AskAll(ctx, brokers,
+		func(ctx context.Context, a *target.Broker) (*operate.Trace,
+			error) {
+			return a.Trace(ctx, q)
+		})
 	if len(all) == 0 {
 		return err
 	}
 	t := operate.MergeTraces(all)
 	if c.JSON {
-		writeJSON(s.Out, t)
+		command.WriteJSON(s.Out, t)
 	} else {
 		printTrace(s.Out, t)
 	}
@@ -70,10 +72,11 @@ func (c *traceCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
-func setTracing(ctx context.Context, out io.Writer, brokers []*localBroker, oneIn int) error {
-	done, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
-		return a.among(brokers), a.SetTracing(ctx, oneIn)
-	})
+func setTracing(ctx context.Context, out io.Writer, brokers []*target.Broker, oneIn int) error {
+	done, err := target.AskAll(ctx, brokers,
+		func(ctx context.Context, a *target.Broker) (string, error) {
+			return a.Among(brokers), a.SetTracing(ctx, oneIn)
+		})
 	text := fmt.Sprintf("records one message in %d until hopwire trace --off or a restart", oneIn)
 	switch oneIn {
 	case 0:
@@ -149,8 +152,8 @@ func printSteps(out io.Writer, steps []*operate.TraceStep) {
 		if words := message.Reason(why).Words(); words != "" && s.Detail == "" {
 			why += ": " + words
 		}
-		printRow(w, []string{time.UnixMilli(s.TimeMs).Format("2006-01-02 15:04:05.000"), s.Broker,
-			s.Step, s.Destination, notes(party, why, s.Detail)})
+		command.PrintRow(w, []string{time.UnixMilli(s.TimeMs).Format("2006-01-02 15:04:05.000"), s.Broker,
+			s.Step, s.Destination, command.Notes(party, why, s.Detail)})
 	}
 	w.Flush()
 	waits := last.Step == "enqueued" || last.Step == "refused" && last.Detail == ""

@@ -9,13 +9,14 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/manage"
 )
 
 // transactionsCommand is hopwire transactions.
 type transactionsCommand struct {
-	brokerFlag
-	jsonFlag
+	target.Flags
+	command.JSONFlag
 	Commit   *string `xor:"outcome" help:"Force this transaction to commit." placeholder:"XID"`
 	Rollback *string `xor:"outcome" help:"Force this transaction to roll back." placeholder:"XID"`
 }
@@ -33,18 +34,19 @@ func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error
 	case c.Rollback != nil:
 		return c.decide(ctx, s, *c.Rollback, "rolled back")
 	}
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := statusOfAll(ctx, running(brokers))
+	all, err := target.StatusOfAll(ctx, target.Running(brokers))
 	sortBrokers(all)
 	if c.JSON {
-		var lists manage.List[listing[manage.Transaction]]
+		var lists manage.List[command.Listing[manage.Transaction]]
 		for _, st := range all {
-			lists = append(lists, listing[manage.Transaction]{st.Broker, st.Transactions})
+			lists = append(lists,
+				command.Listing[manage.Transaction]{Broker: st.Broker, Items: st.Transactions})
 		}
-		writeJSON(s.Out, lists)
+		command.WriteJSON(s.Out, lists)
 		return err
 	}
 	names := map[string]int{}
@@ -69,9 +71,9 @@ func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error
 // decide commits or rolls back the transaction on every broker that has it.
 func (c *transactionsCommand) decide(ctx context.Context, s *command.Streams, xid, outcome string,
 ) error {
-	return c.changeOwners(ctx, s.Out, xid+" was "+outcome,
+	return c.ChangeOwners(ctx, s.Out, xid+" was "+outcome,
 		"a prepared transaction "+xid+"; see hopwire transactions"+xidSpellingHint(xid),
-		func(ctx context.Context, a *localBroker) error { return a.Decide(ctx, xid, c.Commit != nil) })
+		func(ctx context.Context, a *target.Broker) error { return a.Decide(ctx, xid, c.Commit != nil) })
 }
 
 // xidForm matches an XID as Hopwire and ActiveMQ's Java client print it.

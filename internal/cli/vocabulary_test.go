@@ -190,11 +190,10 @@ func TestAFlagForTheWrongKindOfAddressNamesTheRightOne(t *testing.T) {
 	t.Parallel()
 	const asClient, asOperator = `--brokerUrl tcp://`, `--broker NAME, .* --url http://`
 	for line, want := range map[string]string{
-		"browse --url":         asClient,
-		"browse -b":            asClient,
+		"send --url":           asClient,
+		"browse --pid":         asClient,
 		"producer --data-dir":  asClient,
 		"producer --server":    asClient,
-		"consumer --broker":    asClient,
 		"consumer --pid":       asClient,
 		"status --brokerUrl":   asOperator,
 		"purge --amqurl":       asOperator,
@@ -208,9 +207,7 @@ func TestAFlagForTheWrongKindOfAddressNamesTheRightOne(t *testing.T) {
 		verb, flag, _ := strings.Cut(line, " ")
 		want = `\Ahopwire: ` + verb + ` has no ` + flag + `: [^\n]*` + want
 		expect(t, exitUsage, want, verb, flag, "x")
-		if flag != "-b" {
-			expect(t, exitUsage, want, verb, flag+"=x")
-		}
+		expect(t, exitUsage, want, verb, flag+"=x")
 	}
 	expect(t, exitUsage, `\Ahopwire: unknown flag --frob`, "producer", "--frob")
 	expect(t, exitUsage, `\Ahopwire: unknown flag --url`, "version", "--url")
@@ -233,6 +230,6 @@ func TestAWrongCommandSuggestsTheRightOne(t *testing.T) {
 
 func TestTheHelpStartsWithTheEverydayCommands(t *testing.T) {
 	t.Parallel()
-	expect(t, exitDone, `\n\nEveryday:\n  start [^\n]*\n  send [^\n]*\n  tail .*^  status .*`+
-		`\n\nSet up:\n.*^  producer `, "help")
+	expect(t, exitDone, `\n\nEveryday:\n  start [^\n]*\n  send [^\n]*\n  consumer .*^  tail .*`+
+		`^  status .*\n\nSet up:\n.*^  producer `, "help")
 }

@@ -71,8 +71,8 @@ func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 	return survey.Report{Self: self, Peers: away}, nil
 }
 
-// awayPeers returns the Hopwire peers that have no link, and may still have messages. It runs on the
-// loop.
+// awayPeers returns the Hopwire peers that have no link, and may still have messages. It runs on
+// the loop.
 func (mg *management) awayPeers() []survey.Peer {
 	peers := mg.missingPeers()
 	for _, p := range mg.b.core.KnownPeers() {

@@ -60,7 +60,8 @@ func viaOf(r *http.Request) string {
 }
 
 // ForSocket returns the JSON API for a control socket, whose user may do anything on this broker.
-// A login in a request is only for other brokers. It uses only the Log and the Peers of the options.
+// A login in a request is only for other brokers. It uses only the Log and the Peers of the
+// options.
 func ForSocket(ctx context.Context, subject operate.Subject, o Options) http.Handler {
 	s := newSite(ctx, subject, &o)
 	s.origin = control.FromSocket

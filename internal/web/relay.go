@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/web/api"
@@ -53,6 +54,9 @@ func newRelaying(subject operate.Subject, o *Options) *relaying {
 
 // isForMaster reports whether a slave relays a request.
 func isForMaster(r *http.Request) bool {
+	if r.Header.Get(allbrokers.IDHeader) != "" && strings.HasPrefix(r.URL.Path, api.Prefix+"/") {
+		return !isAboutOthers(r.URL.Path) // another broker means the group, and no single member
+	}
 	switch path := r.URL.Path; path {
 	case overviewPath, streamPath: // programs tell a slave by its own overview
 		return r.URL.Query().Get("master") == "true"

@@ -12,16 +12,17 @@ var groups = []struct {
 	title    string
 	commands []string
 }{
-	{"Everyday", []string{"start", "send", "tail", "status", "explain", "browse", "list", "stop"}},
+	{"Everyday", []string{"start", "send", "consumer", "tail", "status", "explain", "browse",
+		"list", "stop"}},
 	{"Set up", []string{"init", "check", "deploy", "demo", "container", "encrypt", "decrypt"}},
 	{"Diagnose", []string{"health", "history", "map", "trace", "dead-letters", "report"}},
 	{"Change queues and messages", []string{"move", "copy", "retry", "pause", "resume", "purge",
 		"delete", "remove-job"}},
 	{"Manage clients and bridges", []string{"disconnect", "remove-durable", "adopt-durable",
-		"transactions", "connector", "peers", "retire"}},
+		"transactions", "connector", "peers", "retire", "hand-over"}},
 	{"Manage stores", []string{"backup", "restore", "repair", "members", "recover"}},
-	{"Migrate", []string{"import", "drain", "hand-over"}},
-	{"Test", []string{"verify", "producer", "consumer", "sim"}},
+	{"Migrate", []string{"import", "drain"}},
+	{"Test", []string{"verify", "producer", "sim"}},
 	{"About this program", []string{"help", "version", "completion"}},
 }
 

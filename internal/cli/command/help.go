@@ -57,7 +57,13 @@ var flagHelp = map[string]string{
 	"reportFile": "The zip archive to write, or - for standard output. Default:" +
 		" hopwire-report-DATE-TIME.zip.",
 
-	"brokerFlag": "Select the broker with this name or URL. Repeatable.",
+	"allBrokersFlag": "Act on every broker of the selected broker's network, and fail if one does" +
+		" not answer.",
+	"clientBroker": "Connect to the broker with this name, which hopwire status lists, or to this" +
+		" host of $HOPWIRE_BROKER_URL.",
+	"verifyBroker": "One more broker, by its name. Repeatable.",
+	"tailCount":    "Exit after this many messages. Alias: --limit.",
+	"brokerFlag":   "Select the broker with this name or URL. Repeatable.",
 	"urlFlag": "Select a remote broker by its HTTP port, such as" +
 		" https://USER@HOST:8161. Repeatable.",
 	"passwordFileFlag": "A file with the password for --url. Default: $HOPWIRE_PASSWORD.",
@@ -178,7 +184,7 @@ var flagHelp = map[string]string{
 	"consumerBytes": "Print every bytes message as text, or with false none. Default: those that" +
 		" are UTF-8.",
 	"consumerCount": "Messages to receive per thread. Default: up to 1000. If set, receiving fewer" +
-		" is a failure.",
+		" is a failure. Alias: --limit.",
 	"consumerAckMode": "AUTO_ACKNOWLEDGE, CLIENT_ACKNOWLEDGE, DUPS_OK_ACKNOWLEDGE," +
 		" INDIVIDUAL_ACKNOWLEDGE or SESSION_TRANSACTED.",
 	"consumerDurable": "Use a durable topic subscription, named after the thread (consumer-1, ...)." +
@@ -190,8 +196,11 @@ var flagHelp = map[string]string{
 	"browseDest": "Queue names. A wildcard, A.* (one element) or A.> (any number), or a list, A,B," +
 		" shows the messages of all matching queues. Quote wildcards in the shell.",
 	"browseExport": "Write the messages to a new file, which hopwire producer --from sends again.",
-	"browseSame":   "A queue name, as an alternative to the argument.",
-	"browseURL":    "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",
+	"browseBroker": "Read as an operator from the broker with this name, as hopwire purge does." +
+		" The login is then that of the HTTP port.",
+	"browseHTTP": "Like --broker, for a broker's HTTP port, such as https://USER@HOST:8161.",
+	"browseSame": "A queue name, as an alternative to the argument.",
+	"browseURL":  "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",
 	"browseSelect": "A selector in ActiveMQ's short form: a comma means AND, and NAME='a*b?' is a" +
 		" wildcard match.",
 }
@@ -305,7 +314,7 @@ files, one for applications, and one to keep private. The brokers have TLS, logi
 console. docs/start/production.md is the guide.
 
     hopwire init --replicated --hosts mq1,mq2,mq3 prod   messages survive the loss of a host
-    hopwire init --mesh --hosts mq1,mq2,mq3 prod         all hosts serve clients
+    hopwire init --mesh --hosts mq1,mq2,mq3 prod         each host carries a part of the load
     hopwire init --hosts mq1 prod                        one broker
     hopwire init --add mq4 prod                          also tells a running replicated group
     hopwire init --second-site b1,b2,b3 prod             likewise, for hosts that do not vote

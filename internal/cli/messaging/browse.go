@@ -22,11 +22,14 @@ import (
 
 // Browse is hopwire browse.
 type Browse struct {
-	Args     []string `arg:"" optional:"" name:"dest" help:"@browseDest"`
-	Dest     []string `name:"destination" sep:"none" placeholder:"DEST" help:"@browseSame"`
-	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
-	User     string   `placeholder:"NAME" help:"User name."`
-	Password string   `placeholder:"PASSWORD" help:"Password."`
+	Args []string `arg:"" optional:"" name:"dest" help:"@browseDest"`
+	Dest []string `name:"destination" sep:"none" placeholder:"DEST" help:"@browseSame"`
+	URL  string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
+	// Broker is a pointer, so that an empty name, as from an unset variable, is an error.
+	Broker     *string `short:"b" placeholder:"NAME" help:"@browseBroker"`
+	HTTP       string  `name:"url" placeholder:"URL" help:"@browseHTTP"`
+	AllBrokers bool    `help:"@allBrokersFlag"`
+	loginFlags
 	Selector string   `short:"s" placeholder:"SELECTOR" help:"@messagesSelector"`
 	Select   []string `name:"msgsel" sep:"none" help:"@browseSelect"`
 	Exclude  []string `name:"xmsgsel" sep:"none" help:"Hide messages that match this selector."`
@@ -64,12 +67,27 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 	if c.search, err = c.newSearch(s.Err); err != nil {
 		return err
 	}
+	if err := c.readPassword(); err != nil {
+		return err
+	}
+	c.quotes = c.Export == nil && command.IsDevice(s.Out)
+	selected, isManaged, err := c.selection()
+	if err != nil {
+		return err
+	}
+	if isManaged {
+		if err := c.runManaged(ctx, s, selected, queues); !errors.Is(err, errAsClient) {
+			return err
+		}
+	}
+	if c.URL, err = chooseURL(ctx, c.Broker, c.URL); err != nil {
+		return err
+	}
 	if c.Export != nil {
 		return exportTo(*c.Export, func(file io.Writer) (bool, error) {
 			return c.browseAll(ctx, s, queues, file)
 		})
 	}
-	c.quotes = command.IsDevice(s.Out)
 	_, err = c.browseAll(ctx, s, queues, s.Out)
 	return err
 }
@@ -123,6 +141,7 @@ func (c *Browse) browseAll(ctx context.Context, s *command.Streams, queues []*cl
 		terminal.Fprintf(summaries, "%s: %s%s%s%s%s\n", name, bound, plural.Of(n, "message"), examined,
 			command.TextIf(cut != "", "; "+cut), unsure)
 	}
+	c.noteElsewhere(ctx, s.Err, conn, queues)
 	return complete, nil
 }
 
@@ -274,34 +293,50 @@ func like(term string) string {
 	return text
 }
 
+// messageText collects the lines of one message that -V and --view select.
+type messageText struct {
+	*Browse
+	lines []string
+}
+
+func (t *messageText) add(part, name string, value terminal.Text) {
+	asked := slices.Contains(t.Parts, part)
+	// The body has no name for --view, so -V body always shows it.
+	named := slices.Contains(t.View, name) || (part == "body" && asked)
+	if (len(t.Parts) > 0 && !asked) || (len(t.View) > 0 && !named) {
+		return
+	}
+	t.lines = append(t.lines, fmt.Sprintf("%-6s  %s = %s", part, terminal.Safe(name), value))
+}
+
+func (t *messageText) addProperty(name, value string, isString bool) {
+	if isString && t.quotes {
+		value = quoteIfUnclear(value)
+	}
+	t.add("custom", name, safeText(value))
+}
+
+func (t *messageText) write(out io.Writer) error {
+	_, err := terminal.Fprintf(out, "%s\n\n", terminal.Text(strings.Join(t.lines, "\n")))
+	return err
+}
+
 // show writes one message.
 func (c *Browse) show(out io.Writer, m *client.Message) error {
-	var lines []string
-	add := func(part, name string, value terminal.Text) {
-		asked := slices.Contains(c.Parts, part)
-		// The body has no name for --view, so -V body always shows it.
-		named := slices.Contains(c.View, name) || part == "body" && asked
-		if len(c.Parts) > 0 && !asked || len(c.View) > 0 && !named {
-			return
-		}
-		lines = append(lines, fmt.Sprintf("%-6s  %s = %s", part, terminal.Safe(name), value))
-	}
+	text := &messageText{Browse: c}
 	for _, h := range export.Headers(m) {
-		add("header", h[0], safeText(h[1]))
+		text.add("header", h[0], safeText(h[1]))
 	}
 	if m.Redelivered() {
-		add("header", "RedeliveryCounter", safeText(strconv.Itoa(m.DeliveryCount-1)))
+		text.add("header", "RedeliveryCounter", safeText(strconv.Itoa(m.DeliveryCount-1)))
 	}
 	properties, err := m.Properties()
 	if err != nil {
 		return fmt.Errorf("message %s: %w", m.ID, err)
 	}
 	for _, p := range properties {
-		text := export.FormatValue(p.Value)
-		if _, isString := p.Value.(string); isString && c.quotes {
-			text = quoteIfUnclear(text)
-		}
-		add("custom", p.Key, safeText(text))
+		_, isString := p.Value.(string)
+		text.addProperty(p.Key, export.FormatValue(p.Value), isString)
 	}
 	body, err := m.Body()
 	if err != nil {
@@ -310,14 +345,13 @@ func (c *Browse) show(out io.Writer, m *client.Message) error {
 	switch body := body.(type) {
 	case nil:
 	case string:
-		add("body", "JMSText", terminal.Body(body, bodyIndent))
+		text.add("body", "JMSText", terminal.Body(body, bodyIndent))
 	case []byte:
-		add("body", "JMSBody", c.formatBytes(m, body))
+		text.add("body", "JMSBody", c.formatBytes(m, body))
 	default:
-		add("body", "JMSBody", safeText(export.FormatValue(body)))
+		text.add("body", "JMSBody", safeText(export.FormatValue(body)))
 	}
-	_, err = terminal.Fprintf(out, "%s\n\n", terminal.Text(strings.Join(lines, "\n")))
-	return err
+	return text.write(out)
 }
 
 // quoteIfUnclear quotes a string that would be read as a value of another type, or whose ends would

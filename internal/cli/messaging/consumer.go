@@ -22,7 +22,7 @@ type Consumer struct {
 	dialFlags
 	oneDestination
 	Selector    string `short:"s" aliases:"msgsel" placeholder:"SELECTOR" help:"@messagesSelector"`
-	Count       *int64 `name:"messageCount" placeholder:"N" help:"@consumerCount"`
+	Count       *int64 `name:"messageCount" aliases:"limit" placeholder:"N" help:"@consumerCount"`
 	Sleep       millis `name:"sleep" placeholder:"MS" help:"Milliseconds to wait after each message."`
 	AckMode     string `name:"ackMode" default:"AUTO_ACKNOWLEDGE" help:"@consumerAckMode"`
 	Transacted  yesNo  `help:"Same as --ackMode SESSION_TRANSACTED."`
@@ -67,6 +67,9 @@ func (c *Consumer) Run(ctx context.Context, s *command.Streams) error {
 	}
 	if c.Threads < 1 || c.BatchSize < 1 {
 		return command.UsageError("--parallelThreads and --batchSize must be at least 1")
+	}
+	if err := c.resolve(ctx); err != nil {
+		return err
 	}
 	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.Err)
 	if err != nil {

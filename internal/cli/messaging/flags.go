@@ -1,6 +1,7 @@
 package messaging
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -63,9 +64,19 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 // dialFlags are the options of commands that connect as a client.
 type dialFlags struct {
 	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${brokerURL}" help:"@anyBrokerURL"`
-	User      string `name:"user" placeholder:"NAME" help:"User name."`
-	Password  string `name:"password" placeholder:"PASSWORD" help:"Password."`
+	// Broker is a pointer, so that an empty name, as from an unset variable, is an error.
+	Broker *string `short:"b" placeholder:"NAME" help:"@clientBroker"`
+	loginFlags
 	tlsFlags
+}
+
+// resolve turns --broker into BrokerURL, and --password-file into Password.
+func (f *dialFlags) resolve(ctx context.Context) (err error) {
+	if err := f.readPassword(); err != nil {
+		return err
+	}
+	f.BrokerURL, err = chooseURL(ctx, f.Broker, f.BrokerURL)
+	return err
 }
 
 // oneDestination is a destination given as an option or as an argument.

@@ -154,6 +154,9 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 	if c.From != nil {
 		clientID = export.NewClientID()
 	}
+	if err := c.resolve(ctx); err != nil {
+		return err
+	}
 	conn, disconnect, err := c.dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, clientID, s.Err,
 		onError)
 	if err != nil {

@@ -46,6 +46,9 @@ func (c *Send) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.resolve(ctx); err != nil {
+		return err
+	}
 	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, "", s.Err)
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ type Tail struct {
 	Dest string `arg:"" name:"dest" help:"@tailDest"`
 	dialFlags
 	Selector string `short:"s" aliases:"msgsel" placeholder:"SELECTOR" help:"@messagesSelector"`
-	Count    uint64 `short:"n" placeholder:"N" help:"Exit after this many messages."`
+	Count    uint64 `short:"n" aliases:"limit" placeholder:"N" help:"@tailCount"`
 	JSON     bool   `help:"Print each message as one line of JSON."`
 
 	shown, skipped int64
@@ -32,6 +32,9 @@ type Tail struct {
 func (c *Tail) Run(ctx context.Context, s *command.Streams) error {
 	from, err := command.ParseDestination(c.Dest)
 	if err != nil {
+		return err
+	}
+	if err := c.resolve(ctx); err != nil {
 		return err
 	}
 	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, "", s.Err)

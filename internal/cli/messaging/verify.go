@@ -33,8 +33,9 @@ type Verify struct {
 	Prefix    string        `default:"hopwire.verify" help:"The start of the destinations' names."`
 	All       bool          `help:"List each anomaly, not only three of each cause."`
 	JSON      bool          `help:"Print the report as JSON, with each anomaly."`
-	User      string        `name:"user" placeholder:"NAME" help:"User name."`
-	Password  string        `name:"password" placeholder:"PASSWORD" help:"Password."`
+
+	Brokers []string `name:"broker" short:"b" sep:"none" placeholder:"NAME" help:"@verifyBroker"`
+	loginFlags
 	tlsFlags
 }
 
@@ -117,6 +118,16 @@ func (c *Verify) Run(ctx context.Context, s *command.Streams) error {
 func (c *Verify) start(ctx context.Context, view *verifyView) (*verify.Run, error) {
 	if c.BrokerURL != "" {
 		c.URLs = append(c.URLs, c.BrokerURL)
+	}
+	for _, name := range c.Brokers {
+		url, err := urlOfBroker(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		c.URLs = append(c.URLs, url)
+	}
+	if err := c.readPassword(); err != nil {
+		return nil, err
 	}
 	if len(c.URLs) == 0 {
 		c.URLs = []string{cmp.Or(os.Getenv(urlVariable), LocalURL)}

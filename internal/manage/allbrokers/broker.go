@@ -110,8 +110,8 @@ func (b *broker) awaitSilence(ctx context.Context) error {
 	}
 }
 
-var errSilent = message.Errorf(message.Unavailable, "it has not answered for %v; it is frozen, stuck"+
-	" or cut off, and may still finish a change that it has received", pingTimeout)
+var errSilent = message.Errorf(message.Unavailable, "it has not answered for %v; it is frozen,"+
+	" stuck or cut off, and may still finish a change that it has received", pingTimeout)
 
 func (b *broker) ping(ctx context.Context) error {
 	_, err := b.identify(ctx, pingTimeout)
@@ -119,7 +119,8 @@ func (b *broker) ping(ctx context.Context) error {
 }
 
 // identify asks the broker for its own entry of the roster. That needs the broker's loop.
-func (b *broker) identify(ctx context.Context, timeout time.Duration) (*operate.RosterEntry, error) {
+func (b *broker) identify(ctx context.Context, timeout time.Duration,
+) (*operate.RosterEntry, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, errSilent)
 	defer cancel()
 	response, err := b.roundTrip(limited, RosterPath+"?local=true", nil, "")

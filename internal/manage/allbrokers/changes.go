@@ -31,8 +31,8 @@ type Changed struct {
 	Brokers manage.List[From] `json:"brokers"`
 }
 
-// Pause stops or resumes the deliveries of a queue. To pause it, it creates the queue on the brokers
-// that lack it, because they would otherwise deliver the messages that reach them later.
+// Pause stops or resumes the deliveries of a queue. To pause it, it creates the queue on the
+// brokers that lack it, because they would otherwise deliver the messages that reach them later.
 func (n *Network) Pause(ctx context.Context, name string, paused bool) (*Changed, error) {
 	q, err := n.openForChange(ctx, name)
 	if err != nil {
@@ -198,7 +198,8 @@ type Applied struct {
 	Brokers manage.List[AppliedPart] `json:"brokers"`
 }
 
-// AppliedPart is one broker's part of Applied. If that broker has failed, it has done at least this.
+// AppliedPart is one broker's part of Applied. If that broker has failed, it has done at least
+// this.
 type AppliedPart struct {
 	From
 	operate.Applied
@@ -206,7 +207,8 @@ type AppliedPart struct {
 
 // Apply deletes, moves, copies or retries messages. Each message stays on its broker. Meanwhile it
 // calls progress with the sums so far.
-func (n *Network) Apply(ctx context.Context, request MessageRequest, progress func(*operate.Applied),
+func (n *Network) Apply(ctx context.Context, request MessageRequest,
+	progress func(*operate.Applied),
 ) (*Applied, error) {
 	sequences, err := request.MaxSequences.parse(request.MaxSequence)
 	if err != nil {

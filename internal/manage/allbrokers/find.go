@@ -35,8 +35,8 @@ type entry struct {
 	why    string
 }
 
-// find returns the brokers of the network, or with onlyLocal this broker alone. If wanted is not "",
-// it may stop when it has found the broker of that name.
+// find returns the brokers of the network, or with onlyLocal this broker alone. If wanted is not
+// "", it may stop when it has found the broker of that name.
 func (n *Network) find(ctx context.Context, onlyLocal bool, wanted string) (*round, error) {
 	f := &finder{Network: n, known: map[string]*entry{}, names: map[string]bool{},
 		used: map[address]bool{}}

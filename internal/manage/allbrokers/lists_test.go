@@ -55,7 +55,8 @@ func TestClientsAndJobsAreListedAndChangedOnTheirBroker(t *testing.T) {
 	a.expect("/all/consumers?destination=in", "", http.StatusOK, `"total":1,"items":\[{"broker":"c"`)
 	a.expect("/all/producers", "", http.StatusOK, `"complete":true`)
 	a.expect("/all/durables?sort=size", "", http.StatusOK, `"complete":true`)
-	a.expect("/all/connections/close", `{"id":"user-3"}`, http.StatusOK, `"brokers":\[{"broker":"b"}\]`)
+	a.expect("/all/connections/close", `{"id":"user-3"}`, http.StatusOK,
+		`"brokers":\[{"broker":"b"}\]`)
 
 	c.expect("/messages/send", `{"destination":"later","text":"x","properties":[`+
 		`{"name":"AMQ_SCHEDULED_DELAY","type":"long","value":"3600000"}]}`, http.StatusOK, "")
@@ -109,7 +110,8 @@ func BenchmarkOnePageOfTwelveBrokers(b *testing.B) {
 			must.OK(b, n.Create(b.Context(), fmt.Sprint("orders.region.customer-", q)))
 		}
 	}
-	mesh[0].await("/all/destinations?limit=1", `"complete":true,"unanswered":\[\],"total":10000,.*"b9"`)
+	mesh[0].await("/all/destinations?limit=1",
+		`"complete":true,"unanswered":\[\],"total":10000,.*"b9"`)
 	for name, path := range map[string]string{"one broker": "/destinations?limit=50&sort=size",
 		"page": "/all/destinations?limit=50&sort=size", "search": "/all/destinations?search=er-77",
 		"everything": "/all/destinations?limit=0"} {

@@ -178,8 +178,8 @@ func countsOf(r *operate.SearchResult) *SearchResult {
 		Unreadable: r.Unreadable}
 }
 
-// Search counts, lists and groups the matching messages. Meanwhile it calls progress with the counts
-// so far.
+// Search counts, lists and groups the matching messages. Meanwhile it calls progress with the
+// counts so far.
 func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*SearchResult),
 ) (*SearchResult, error) {
 	sequences, err := r.MaxSequences.parse(r.MaxSequence)

@@ -50,16 +50,19 @@ func TestTheMessagesOfAQueueAreReadAndChangedOnAllBrokers(t *testing.T) {
 		t.Fatalf("the search has found %+v", found)
 	}
 	c.send("Q", 1) // it matches too, but the search has not shown it
-	a.expect("/all/messages/apply", `{"action":"move","queue":"Q","to":"R","grep":"-0","maxSequences":`+
-		string(must.Get(json.Marshal(found.MaxSequences))(t))+`}`, http.StatusOK,
+	a.expect("/all/messages/apply",
+		`{"action":"move","queue":"Q","to":"R","grep":"-0","maxSequences":`+
+			string(must.Get(json.Marshal(found.MaxSequences))(t))+`}`, http.StatusOK,
 		`^{"complete":true,"unanswered":\[\],"total":13,"examined":13,"done":3,`)
 	a.expect("/all/messages/apply", `{"action":"delete","queue":"Q","maxSequence":9}`,
 		http.StatusConflict, `belongs to one broker`)
 	a.expect("/all/messages/apply", `{"action":"delete","queue":"Q","limit":4}`, http.StatusOK,
 		`"done":4,.*"broker":"a"[^}]*"done":3,.*"broker":"b"[^}]*"done":1,[^}]*}\]`)
-	a.expect("/all/destinations/purge", `{"name":"Q"}`, http.StatusOK, `"complete":true.*?"dropped":6,`)
+	a.expect("/all/destinations/purge", `{"name":"Q"}`, http.StatusOK,
+		`"complete":true.*?"dropped":6,`)
 	a.expect("/all/messages/apply", `{"action":"retry","queue":"R"}`, http.StatusOK, `"done":3,`)
-	a.expect("/all/destinations/delete", `{"name":"Q"}`, http.StatusOK, `"complete":true.*?"dropped":3,`)
+	a.expect("/all/destinations/delete", `{"name":"Q"}`, http.StatusOK,
+		`"complete":true.*?"dropped":3,`)
 }
 
 func TestAPauseHoldsOnABrokerThatLacksTheQueue(t *testing.T) {
@@ -70,7 +73,8 @@ func TestAPauseHoldsOnABrokerThatLacksTheQueue(t *testing.T) {
 	a.expect("/destinations/pause", `{"name":"Q"}`, http.StatusOK, ``)
 	c.await("/attention", `"subject":"queue://Q"[^}]*"it is paused on a, but not on b, c"`)
 
-	a.expect("/all/destinations/pause", `{"name":"Q"}`, http.StatusOK, `"complete":true.*"a".*"b".*"c"`)
+	a.expect("/all/destinations/pause", `{"name":"Q"}`, http.StatusOK,
+		`"complete":true.*"a".*"b".*"c"`)
 	consumer := must.Get(c.connect("worker").Consumer(t.Context(), client.Queue("Q")))(t)
 	c.send("Q", 1)
 	c.expect("/explain?destination=Q", "", http.StatusOK, `"size":1,"inFlight":0,.*"PAUSED"`)

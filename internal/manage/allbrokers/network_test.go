@@ -40,7 +40,8 @@ func start(t testing.TB, name string, o server.Options, peers ...*node) *node {
 	n := &node{t: t, log: &wait.Output{}}
 	o.Log = inproc.Log(n.log)
 	o.HTTP.Address = "127.0.0.1:0"
-	n.Broker = inproc.Start(t, `<broker brokerName="`+name+`" persistent="false" schedulerSupport="true">
+	n.Broker = inproc.Start(t, `<broker brokerName="`+name+`" persistent="false"
+		schedulerSupport="true">
 		<networkConnectors>`+connectors+`</networkConnectors>
 		<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
 		</broker>`, o)

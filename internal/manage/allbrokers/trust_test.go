@@ -110,13 +110,17 @@ func TestAnAnnouncedAddressIsNotEvenConnectedTo(t *testing.T) {
 
 func TestWithoutALoginAnUnlistedLocalPortIsOnlyAskedWhoItIs(t *testing.T) {
 	t.Parallel()
-	x := newTrap(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "private") })
+	x := newTrap(t, func(w http.ResponseWriter, _ *http.Request) {
+		_,
+			_ = io.WriteString(w, "private")
+	})
 	x.Start()
 	a := start(t, "a", server.Options{})
 	a.login = "ann:s3cret" // it may be meant for the brokers in the file
 	announcing(t, x.URL, a)
 	a.await("/all/destinations", `"broker":"spoke","why":"[^"]* is not the HTTP port of that broker`)
-	a.expect("/at/spoke/destinations/purge", `{"name":"Q"}`, http.StatusServiceUnavailable, `is not the`)
+	a.expect("/at/spoke/destinations/purge", `{"name":"Q"}`, http.StatusServiceUnavailable,
+		`is not the`)
 	if x.requests.Load() > 0 || x.logins.Load() > 0 {
 		t.Errorf("it has had %d other requests and %d logins", x.requests.Load(), x.logins.Load())
 	}

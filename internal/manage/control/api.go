@@ -17,8 +17,8 @@ type APIServer interface {
 	API() http.Handler
 }
 
-// Open implements allbrokers.API. A slave of a group answers the routes about all brokers itself, so
-// the prefix of Master is not used. The error is errors.ErrUnsupported if the route is unknown.
+// Open implements allbrokers.API. A slave of a group answers the routes about all brokers itself,
+// so the prefix of Master is not used. The error is errors.ErrUnsupported if the route is unknown.
 func (c *Client) Open(ctx context.Context, path string, body []byte, accept string,
 ) (io.ReadCloser, error) {
 	method := http.MethodGet

@@ -49,7 +49,8 @@ func (d *Destination) Add(x *Destination) {
 
 func (d *Destination) addCauses(x *manage.Destination) {
 	for _, r := range x.Reasons {
-		i := slices.IndexFunc(d.Reasons, func(own manage.ReasonCount) bool { return own.Reason == r.Reason })
+		i := slices.IndexFunc(d.Reasons,
+			func(own manage.ReasonCount) bool { return own.Reason == r.Reason })
 		if i < 0 {
 			d.Reasons = append(d.Reasons, r)
 		} else {

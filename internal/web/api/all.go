@@ -72,7 +72,8 @@ func (s *service) addAll() {
 }
 
 // listQuery adds the paging and the order to the parameters that only one list has.
-func (p *Paging) listQuery(parameters url.Values, sort string, descending bool) allbrokers.ListQuery {
+func (p *Paging) listQuery(parameters url.Values, sort string, descending bool,
+) allbrokers.ListQuery {
 	parameters.Set("search", p.Search)
 	if sort != "" {
 		parameters.Set("sort", sort)
@@ -114,7 +115,8 @@ func (s *service) addAllLists() {
 			parameters := url.Values{"destination": {q.Destination}}
 			return n.Durables(ctx, q.listQuery(parameters, q.Sort, q.Descending))
 		})
-	queryAll(s, route{"/all/jobs", "listAllJobs", "The first 10,000 scheduled messages of each broker"},
+	queryAll(s, route{"/all/jobs", "listAllJobs",
+		"The first 10,000 scheduled messages of each broker"},
 		func(ctx context.Context, n network, q *destinationQuery,
 		) (*allbrokers.Page[allbrokers.Job], error) {
 			return n.Jobs(ctx, q.listQuery(url.Values{"destination": {q.Destination}}, "", false))

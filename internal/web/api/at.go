@@ -31,7 +31,8 @@ func forward(w http.ResponseWriter, r *http.Request) {
 	escapedName, route, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), AtPrefix+"/"), "/")
 	name, err := url.PathUnescape(escapedName)
 	if err != nil || !isForwardable(route) {
-		WriteProblem(w, http.StatusNotFound, "write "+AtPrefix+"/BROKER/ROUTE, with a route of one broker")
+		WriteProblem(w, http.StatusNotFound,
+			"write "+AtPrefix+"/BROKER/ROUTE, with a route of one broker")
 		return
 	}
 	var body []byte // nil makes it a GET

@@ -32,8 +32,8 @@ func (s *service) addPart() {
 		})
 }
 
-// checkAddressee refuses a request that another broker has meant for a third one. It reports whether
-// the request may go on.
+// checkAddressee refuses a request that another broker has meant for a third one. It reports
+// whether the request may go on.
 func (s *service) checkAddressee(w http.ResponseWriter, r *http.Request) bool {
 	wanted := r.Header.Get(allbrokers.IDHeader)
 	if wanted == "" {

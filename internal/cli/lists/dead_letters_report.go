@@ -1,4 +1,4 @@
-package cli
+package lists
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// deadLetterReport has the groups of one broker's dead letter queue.
-type deadLetterReport struct {
+// DeadLetterReport has the groups of one broker's dead letter queue.
+type DeadLetterReport struct {
 	Broker    string                               `json:"broker"`
 	Queue     string                               `json:"queue"`
 	Total     int64                                `json:"total"`
@@ -23,13 +23,13 @@ type deadLetterReport struct {
 }
 
 // newDeadLetterReport converts the result of a search of the whole queue.
-func newDeadLetterReport(broker, queue string, r *operate.SearchResult) deadLetterReport {
-	return deadLetterReport{Broker: broker, Queue: queue, Total: r.Matched, Groups: r.Groups,
+func newDeadLetterReport(broker, queue string, r *operate.SearchResult) DeadLetterReport {
+	return DeadLetterReport{Broker: broker, Queue: queue, Total: r.Matched, Groups: r.Groups,
 		Ungrouped: r.Ungrouped}
 }
 
 // printDeadLetters prints the reports as tables, or as one JSON array.
-func printDeadLetters(out io.Writer, reports []deadLetterReport, asJSON bool) error {
+func printDeadLetters(out io.Writer, reports []DeadLetterReport, asJSON bool) error {
 	if asJSON {
 		text, err := json.MarshalIndent(reports, "", "  ")
 		if err == nil {
@@ -38,15 +38,16 @@ func printDeadLetters(out io.Writer, reports []deadLetterReport, asJSON bool) er
 		return err
 	}
 	for _, r := range reports {
-		if err := r.print(out); err != nil {
+		if err := r.print(out, "broker "+r.Broker); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r deadLetterReport) print(out io.Writer) error {
-	terminal.Fprintf(out, "broker %s: %s: %s in %s\n", r.Broker, r.Queue,
+// print begins with whose queue it is.
+func (r DeadLetterReport) print(out io.Writer, whose string) error {
+	terminal.Fprintf(out, "%s: %s: %s in %s\n", whose, r.Queue,
 		plural.Of(r.Total, "message"), plural.Of(len(r.Groups), "group"))
 	if len(r.Groups) == 0 {
 		return nil

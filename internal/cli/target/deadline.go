@@ -1,4 +1,4 @@
-package cli
+package target
 
 import (
 	"context"
@@ -38,8 +38,8 @@ type deadline struct {
 
 type deadlineKey struct{}
 
-// withDeadline makes concurrently keep to answerTime.
-func withDeadline(ctx context.Context, notice io.Writer) context.Context {
+// WithDeadline makes Concurrently keep to answerTime.
+func WithDeadline(ctx context.Context, notice io.Writer) context.Context {
 	return context.WithValue(ctx, deadlineKey{},
 		&deadline{at: time.Now().Add(answerTime), notice: notice})
 }
@@ -50,8 +50,8 @@ func deadlineOf(ctx context.Context) *deadline {
 	return d
 }
 
-// askingPeers returns the context for a question that the broker passes on to its peers.
-func askingPeers(ctx context.Context) context.Context {
+// AskingPeers returns the context for a question that the broker passes on to its peers.
+func AskingPeers(ctx context.Context) context.Context {
 	d := deadlineOf(ctx)
 	if d == nil {
 		return ctx
@@ -60,23 +60,23 @@ func askingPeers(ctx context.Context) context.Context {
 	return operate.WithPeerTimeout(ctx, min(max(left, minWait), survey.Timeout))
 }
 
-// forAddition returns the context for such a question if the command has an answer without it.
-func forAddition(ctx context.Context) (context.Context, context.CancelFunc) {
+// ForAddition returns the context for such a question if the command has an answer without it.
+func ForAddition(ctx context.Context) (context.Context, context.CancelFunc) {
 	d := deadlineOf(ctx)
 	if d == nil {
 		return context.WithCancel(ctx)
 	}
-	ctx = askingPeers(ctx)
+	ctx = AskingPeers(ctx)
 	return context.WithTimeout(ctx, max(time.Until(d.at), operate.PeerTimeout(ctx)+replyTime))
 }
 
-// ask is concurrently for a command with a deadline.
-func (d *deadline) ask(ctx context.Context, brokers []*localBroker,
-	f func(context.Context, *localBroker)) {
+// ask is Concurrently for a command with a deadline.
+func (d *deadline) ask(ctx context.Context, brokers []*Broker,
+	f func(context.Context, *Broker)) {
 	began := time.Now()
-	hasAnsweredPing := func(a *localBroker) bool { return a.presence != nil }
+	hasAnsweredPing := func(a *Broker) bool { return a.Presence != nil }
 	isPing := !slices.ContainsFunc(brokers, hasAnsweredPing)
-	waiting := names(brokers) // a ping changes them
+	waiting := Names(brokers) // a ping changes them
 	requests, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	var mu sync.Mutex // guards isOver and the notice
@@ -98,12 +98,12 @@ func (d *deadline) ask(ctx context.Context, brokers []*localBroker,
 		}
 	})
 	defer late.Stop()
-	inParallel(requests, brokers, func(request context.Context, a *localBroker) {
-		hadFailed := a.err != nil
+	inParallel(requests, brokers, func(request context.Context, a *Broker) {
+		hadFailed := a.Err != nil
 		f(request, a)
 		switch {
 		case hadFailed:
-		case a.err == nil:
+		case a.Err == nil:
 			markOver()
 			wait := time.Until(d.at)
 			if isPing && a.URL != "" { // the questions need time too
@@ -111,7 +111,7 @@ func (d *deadline) ask(ctx context.Context, brokers []*localBroker,
 			}
 			time.AfterFunc(max(wait, minWait), giveUp)
 		case requests.Err() != nil && ctx.Err() == nil:
-			a.err = message.Errorf(message.Unavailable, "%s has not answered within %v; to wait longer,"+
+			a.Err = message.Errorf(message.Unavailable, "%s has not answered within %v; to wait longer,"+
 				" select only that broker", a.Name, time.Since(began).Round(100*time.Millisecond))
 		}
 	})

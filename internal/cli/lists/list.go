@@ -1,10 +1,9 @@
-package cli
+package lists
 
 import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -15,28 +14,17 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
-// jsonFlag is the option of commands that have output for programs.
-type jsonFlag struct {
-	JSON bool `help:"Print JSON."`
-}
-
-// writeJSON prints a value of package manage. Main reports write errors.
-func writeJSON[T any](out io.Writer, value T) {
-	if text, err := json.MarshalIndent(value, "", "  "); err == nil {
-		terminal.Fprintf(out, "%s\n", terminal.JSON(text))
-	}
-}
-
-// listCommand is hopwire list.
-type listCommand struct {
-	brokerFlag
-	jsonFlag
+// List is hopwire list.
+type List struct {
+	target.NetworkFlags
+	command.JSONFlag
 	Kind        string `arg:"" optional:"" help:"@listKind"`
 	Destination string `short:"d" placeholder:"DEST" help:"@listDest"`
 	Client      string `placeholder:"ID" help:"Only those with this client id."`
@@ -71,7 +59,7 @@ var (
 )
 
 // order returns the meaning of --sort. Words ascend, and numbers descend.
-func (c *listCommand) order() (key operate.SortKey, descending bool, err error) {
+func (c *List) order() (key operate.SortKey, descending bool, err error) {
 	if c.Sort == "" {
 		return "", false, nil
 	}
@@ -89,8 +77,8 @@ func (c *listCommand) order() (key operate.SortKey, descending bool, err error) 
 		strings.Join(known, ", "))
 }
 
-// Run prints one table for each selected broker.
-func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
+// Run prints one table for each selected broker, or one for the network.
+func (c *List) Run(ctx context.Context, s *command.Streams) error {
 	namesNoKind := c.Destination != "" && !strings.Contains(c.Destination, "/")
 	if c.Kind == "topics" && namesNoKind {
 		c.Destination = "topic://" + c.Destination
@@ -107,12 +95,23 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	c.key = key
 	c.descending = descending
+	_, isKnown := countsElsewhere[c.Kind]
+	switch {
+	case !isKnown:
+		return command.UsageError("list takes queues, topics, durables, connections, consumers," +
+			" producers or jobs; use hopwire status to list the running brokers")
+	case c.Client != "" && (c.Kind == "queues" || c.Kind == "topics"):
+		return command.UsageError(c.Kind + " belong to no client; use hopwire list consumers --client")
+	case c.Client != "" && c.Kind == "jobs":
+		return command.UsageError("jobs belong to no client; leave out --client")
+	case c.AllBrokers:
+		return c.listNetwork(ctx, s.Out)
+	}
+	return c.listSelected(ctx, s)
+}
+
+func (c *List) listSelected(ctx context.Context, s *command.Streams) error {
 	switch c.Kind {
-	case "queues", "topics":
-		if c.Client != "" {
-			return command.UsageError(c.Kind + " belong to no client; use hopwire list consumers --client")
-		}
-		return printLists(ctx, s, c, c.destinations, destinationHeader, destinationRow)
 	case "connections":
 		return printLists(ctx, s, c, c.connections, connectionHeader, connectionRow)
 	case "consumers":
@@ -122,10 +121,7 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 	case "durables":
 		return printLists(ctx, s, c, c.durables, durableHeader, durableRow)
 	case "jobs":
-		if c.Client != "" {
-			return command.UsageError("jobs belong to no client; leave out --client")
-		}
-		return printLists(ctx, s, c, func(ctx context.Context, a *localBroker) ([]operate.Job, error) {
+		return printLists(ctx, s, c, func(ctx context.Context, a *target.Broker) ([]operate.Job, error) {
 			jobs, err := a.Jobs(ctx, c.Destination)
 			if len(jobs) == operate.MaxJobs {
 				terminal.Fprintf(s.Err, "hopwire: broker %s may have more than these %d jobs; select some"+
@@ -134,66 +130,73 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 			return jobs, err
 		}, jobHeader, jobRow)
 	}
-	return command.UsageError("list takes queues, topics, durables, connections, consumers," +
-		" producers or jobs; use hopwire status to list the running brokers")
+	return printLists(ctx, s, c, c.destinations, destinationHeader, destinationRow)
 }
 
-// listing is one broker's part of the output of --json.
-type listing[T any] struct {
-	Broker string         `json:"broker"`
-	Items  manage.List[T] `json:"items"`
+// rosterEntry shortens the table below.
+type rosterEntry = operate.RosterEntry
+
+// countsElsewhere says for each kind of list what a broker that was not asked would add to it.
+var countsElsewhere = map[string]struct {
+	noun  string
+	count func(*rosterEntry) int64
+}{
+	"queues": {"queued message", func(b *rosterEntry) int64 { return b.Counts.Messages }},
+	"topics": {"topic", func(b *rosterEntry) int64 { return int64(b.Counts.Topics) }},
+	"durables": {"durable subscription",
+		func(b *rosterEntry) int64 { return int64(b.Counts.Durables) }},
+	"connections": {"connection", func(b *rosterEntry) int64 { return int64(b.Connections) }},
+	"consumers":   {"consumer", func(b *rosterEntry) int64 { return int64(b.Counts.Consumers) }},
+	"producers":   {"producer", func(b *rosterEntry) int64 { return int64(b.Counts.Producers) }},
+	"jobs":        {"scheduled message", func(b *rosterEntry) int64 { return b.Counts.Scheduled }},
 }
 
-func printLists[T any](ctx context.Context, s *command.Streams, c *listCommand,
-	fetch func(context.Context, *localBroker) ([]T, error), header []string, row func(*T) []string,
+func printLists[T any](ctx context.Context, s *command.Streams, c *List,
+	fetch func(context.Context, *target.Broker) ([]T, error), header []string, row func(*T) []string,
 ) error {
-	brokers, err := c.findAll(ctx)
+	brokers, err := c.FindAll(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := askAll(ctx, running(brokers), func(ctx context.Context, a *localBroker) (listing[T],
-		error) {
+	brokers = target.Running(brokers)
+	elsewhere := countsElsewhere[c.Kind]
+	defer target.NoteCounts(ctx, s.Err, brokers, elsewhere.noun, elsewhere.count)
+	all, err := target.AskAll(ctx, brokers, func(ctx context.Context, a *target.Broker,
+	) (command.Listing[T], error) {
 		items, err := fetch(ctx, a)
 		if c.Limit > 0 {
 			items = items[:min(len(items), int(c.Limit))]
 		}
-		return listing[T]{a.Name, items}, err
+		return command.Listing[T]{Broker: a.Name, Items: items}, err
 	})
 	if c.JSON {
-		writeJSON(s.Out, manage.List[listing[T]](all))
+		command.WriteJSON(s.Out, manage.List[command.Listing[T]](all))
 		return err
 	}
 	for _, l := range all {
 		terminal.Fprintf(s.Out, "broker %s  %s: %d\n", l.Broker, c.Kind, len(l.Items))
-		buffered := bufio.NewWriter(s.Out) // a tabwriter writes each cell by itself
-		w := tabwriter.NewWriter(buffered, 2, 8, 2, ' ', 0)
-		for i := range l.Items {
-			if i == 0 {
-				printRow(w, header)
-			}
-			printRow(w, row(&l.Items[i]))
-		}
-		w.Flush()
-		_ = buffered.Flush() // as for the other lines
+		printTable(s.Out, header, l.Items, row)
 	}
 	return err
 }
 
-func printRow(w io.Writer, cells []string) {
-	for i, cell := range cells {
-		end := terminal.Text("\t")
-		if i == len(cells)-1 {
-			end = "\n"
+// printTable prints nothing without items.
+func printTable[T any](out io.Writer, header []string, items []T, row func(*T) []string) {
+	buffered := bufio.NewWriter(out) // a tabwriter writes each cell by itself
+	w := tabwriter.NewWriter(buffered, 2, 8, 2, ' ', 0)
+	for i := range items {
+		if i == 0 {
+			command.PrintRow(w, header)
 		}
-		terminal.Fprintf(w, "%s%s%s", command.TextIf(i == 0, "  "), cmp.Or(strings.ReplaceAll(cell, "\t",
-			" "),
-			"-"), end)
+		command.PrintRow(w, row(&items[i]))
 	}
+	w.Flush()
+	_ = buffered.Flush() // as for the other lines
 }
 
 // hides reports whether the options leave out an item of a client and a destination. A consumer of
 // a wildcard is listed for each destination that it could receive from.
-func (c *listCommand) hides(clientID, destination string) bool {
+func (c *List) hides(clientID, destination string) bool {
 	if c.Client != "" && c.Client != clientID {
 		return true
 	}
@@ -209,7 +212,7 @@ func (c *listCommand) hides(clientID, destination string) bool {
 	})
 }
 
-func (c *listCommand) destinations(ctx context.Context, a *localBroker) ([]operate.Destination,
+func (c *List) destinations(ctx context.Context, a *target.Broker) ([]operate.Destination,
 	error) {
 	q := operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue, operate.TempQueue},
 		Sort: c.key, Descending: c.descending}
@@ -234,7 +237,7 @@ var destinationHeader = []string{"name", "messages", "in/s", "out/s", "oldest", 
 func destinationRow(x *operate.Destination) []string {
 	return []string{x.Name, fmt.Sprint(x.Backlog), rateCell(x.InPerSecond), rateCell(x.OutPerSecond),
 		oldestCell(x.Backlog, x.OldestMs, x.OldestAtLeast), bytesCell(x.StoredBytes),
-		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), notes(slices.Clone(x.Waits)...)}
+		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), command.Notes(slices.Clone(x.Waits)...)}
 }
 
 // rateCell gives a rate a decimal only where it is small.
@@ -256,9 +259,9 @@ func oldestCell(messages, ms int64, atLeast bool) string {
 	case messages == 0:
 		return ""
 	case atLeast:
-		return ">" + age(ms)
+		return ">" + command.Age(ms)
 	}
-	return age(ms)
+	return command.Age(ms)
 }
 
 func bytesCell(n int64) string {
@@ -268,7 +271,7 @@ func bytesCell(n int64) string {
 	return plural.Bytes(n)
 }
 
-func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]operate.Connection,
+func (c *List) connections(ctx context.Context, a *target.Broker) ([]operate.Connection,
 	error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
@@ -287,8 +290,12 @@ func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]operat
 		uses[x.ClientID] = uses[x.ClientID] || !c.hides(x.ClientID, x.Destination)
 	}
 	return slices.DeleteFunc(all.Connections, func(x operate.Connection) bool {
-		return c.Client != "" && c.Client != x.ClientID || c.Destination != "" && !uses[x.ClientID]
+		return c.hidesConnection(x.ClientID, uses[x.ClientID])
 	}), nil
+}
+
+func (c *List) hidesConnection(clientID string, usesDestination bool) bool {
+	return (c.Client != "" && c.Client != clientID) || (c.Destination != "" && !usesDestination)
 }
 
 var connectionHeader = []string{"client id", "user", "protocol", "address", "connector",
@@ -296,20 +303,16 @@ var connectionHeader = []string{"client id", "user", "protocol", "address", "con
 	"notes"}
 
 func connectionRow(x *operate.Connection) []string {
-	return []string{x.ClientID, x.User, x.Protocol, x.Address, x.Connector, age(x.SinceMs),
+	return []string{x.ClientID, x.User, x.Protocol, x.Address, x.Connector, command.Age(x.SinceMs),
 		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), fmt.Sprint(x.Unacknowledged),
 		rateCell(x.InPerSecond), rateCell(x.OutPerSecond), fmt.Sprint(x.Sent), fmt.Sprint(x.Delivered),
-		notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
+		command.Notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
 			command.TextIf(x.Failover, "failover"),
 			command.TextIf(x.Member != "", "through "+x.Member),
 			command.TextIf(x.Watchers > 0, plural.Of(x.Watchers, "watcher")))}
 }
 
-func notes(all ...string) string {
-	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), ", ")
-}
-
-func (c *listCommand) consumers(ctx context.Context, a *localBroker) ([]operate.Consumer, error) {
+func (c *List) consumers(ctx context.Context, a *target.Broker) ([]operate.Consumer, error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
 		return nil, err
@@ -325,13 +328,13 @@ var consumerHeader = []string{"destination", "client id", "user", "address", "pr
 func consumerRow(x *operate.Consumer) []string {
 	return []string{x.Destination, x.ClientID, x.User, x.Address, fmt.Sprint(x.Prefetch),
 		fmt.Sprint(x.Unacknowledged), fmt.Sprint(x.Acknowledged),
-		notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"),
+		command.Notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"),
 			command.TextIf(x.Watcher, "watcher"), command.TextIf(x.Exclusive, "exclusive"),
 			command.TextIf(x.Subscription != "", "durable "+x.Subscription),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
 }
 
-func (c *listCommand) producers(ctx context.Context, a *localBroker) ([]operate.Producer, error) {
+func (c *List) producers(ctx context.Context, a *target.Broker) ([]operate.Producer, error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
 		return nil, err
@@ -347,7 +350,7 @@ func producerRow(x *operate.Producer) []string {
 	return []string{cmp.Or(x.Destination, "any"), x.ClientID, x.User, x.Address}
 }
 
-func (c *listCommand) durables(ctx context.Context, a *localBroker) ([]manage.Subscription, error) {
+func (c *List) durables(ctx context.Context, a *target.Broker) ([]manage.Subscription, error) {
 	all, err := a.Durables(ctx)
 	if err == nil {
 		err = operate.SortDurables(all, c.key, c.descending)
@@ -364,10 +367,11 @@ var durableHeader = []string{"destination", "client id", "name", "consumer", "fo
 	"unacknowledged", "in/s", "out/s", "oldest", "stored", "notes"}
 
 func durableRow(x *manage.Subscription) []string {
-	return []string{x.Destination, x.ClientID, x.Name, cmp.Or(x.Consumer, "offline"), age(x.SinceMs),
+	return []string{x.Destination, x.ClientID, x.Name, cmp.Or(x.Consumer, "offline"),
+		command.Age(x.SinceMs),
 		fmt.Sprint(x.Size), fmt.Sprint(x.InFlight), rateCell(x.InPerSecond), rateCell(x.OutPerSecond),
 		oldestCell(x.Size, x.OldestMs, x.OldestAtLeast), bytesCell(x.StoredBytes),
-		notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "",
+		command.Notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "",
 			"for broker "+x.Peer),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
 }
@@ -376,46 +380,8 @@ var jobHeader = []string{"destination", "due", "id", "notes"}
 
 func jobRow(x *operate.Job) []string {
 	return []string{x.Destination, time.UnixMilli(x.DueMs).Format(time.RFC3339), x.ID,
-		notes(command.TextIf(x.Redelivery, "redelivery"), command.TextIf(x.Cron != "", "cron "+x.Cron),
+		command.Notes(command.TextIf(x.Redelivery, "redelivery"),
+			command.TextIf(x.Cron != "", "cron "+x.Cron),
 			command.TextIf(x.Period != "", "every "+x.Period+" ms"),
 			command.TextIf(x.Fired > 0, fmt.Sprintf("fired %d", x.Fired)))}
-}
-
-// disconnectCommand is hopwire disconnect.
-type disconnectCommand struct {
-	brokerFlag
-	ID string `arg:"" name:"client-id" help:"A client id, or the id of a connection."`
-}
-
-// Run closes the connection on each selected broker that has it.
-func (c *disconnectCommand) Run(ctx context.Context, s *command.Streams) error {
-	return c.changeOwners(ctx, s.Out, "closed the connection of "+c.ID,
-		"a connection "+c.ID+"; see hopwire list connections",
-		func(ctx context.Context, a *localBroker) error { return a.CloseConnection(ctx, c.ID) })
-}
-
-// changeOwners makes a change on each selected broker that has the object, and prints done for
-// those. object is for the error if none has it.
-func (f brokerFlag) changeOwners(ctx context.Context, out io.Writer, done, object string,
-	change func(context.Context, *localBroker) error) error {
-	brokers, err := f.findAll(ctx)
-	if err != nil {
-		return err
-	}
-	brokers = running(brokers)
-	changed, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
-		err := change(ctx, a)
-		if message.KindOf(err) == message.NotFound {
-			return "", nil // another broker may have it
-		}
-		return a.among(brokers), err
-	})
-	changed = slices.DeleteFunc(changed, func(name string) bool { return name == "" })
-	for _, name := range changed {
-		terminal.Fprintf(out, "broker %s: %s\n", name, done)
-	}
-	if err == nil && len(changed) == 0 {
-		return message.Errorf(message.NotFound, "no broker (%s) has %s", names(brokers), object)
-	}
-	return err
 }

@@ -1,11 +1,10 @@
-package cli
+package target
 
 import (
 	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net/url"
 	"os"
 	"slices"
@@ -13,14 +12,13 @@ import (
 	"time"
 
 	"hopwire/internal/cli/command"
-	"hopwire/internal/config/spring"
 	"hopwire/internal/config/startscript"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
-// remoteFlags are the options that select brokers by the URL of their HTTP port.
-type remoteFlags struct {
+// Remote are the options that select brokers by the URL of their HTTP port.
+type Remote struct {
 	URLs         []string `name:"url" sep:"none" placeholder:"URL" help:"@urlFlag"`
 	User         string   `placeholder:"USER" help:"The user for --url. Default: $HOPWIRE_USER."`
 	PasswordFile string   `placeholder:"FILE" help:"@passwordFileFlag"`
@@ -33,32 +31,32 @@ type remoteFlags struct {
 func isURL(text string) bool { return strings.Contains(text, "://") }
 
 // dial returns the brokers at some URLs, and pings each.
-func (f remoteFlags) dial(ctx context.Context, urls []string) ([]*localBroker, error) {
+func (f Remote) dial(ctx context.Context, urls []string) ([]*Broker, error) {
 	out, err := f.brokersAt(urls)
 	if len(out) == 0 {
 		return nil, err
 	}
-	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
-		a.presence, a.err = a.Identify(ctx)
+	Concurrently(ctx, out, func(ctx context.Context, a *Broker) {
+		a.Presence, a.Err = a.Identify(ctx)
 	})
 	return out, ctx.Err()
 }
 
-// otherMembersWait is how long dialCluster waits for further answers after that of a member.
+// otherMembersWait is how long DialCluster waits for further answers after that of a member.
 const otherMembersWait = 2 * time.Second
 
-// dialCluster is dial for the hosts of one cluster. Any member of a group can stand for the
+// DialCluster is dial for the hosts of one cluster. Any member of a group can stand for the
 // others, so a lost site does not hold the command up.
-func (f remoteFlags) dialCluster(ctx context.Context, urls []string) ([]*localBroker, error) {
+func (f Remote) DialCluster(ctx context.Context, urls []string) ([]*Broker, error) {
 	out, err := f.brokersAt(urls)
 	if err != nil {
 		return nil, err
 	}
 	pings, cancel := context.WithCancel(ctx)
 	defer cancel()
-	concurrently(pings, out, func(ctx context.Context, a *localBroker) {
-		a.presence, a.err = a.Identify(ctx)
-		if a.err == nil && a.presence.Group != nil {
+	Concurrently(pings, out, func(ctx context.Context, a *Broker) {
+		a.Presence, a.Err = a.Identify(ctx)
+		if a.Err == nil && a.Presence.Group != nil {
 			time.AfterFunc(otherMembersWait, cancel)
 		}
 	})
@@ -66,7 +64,7 @@ func (f remoteFlags) dialCluster(ctx context.Context, urls []string) ([]*localBr
 }
 
 // brokersAt returns the brokers at some URLs, and connects to none.
-func (f remoteFlags) brokersAt(urls []string) (out []*localBroker, err error) {
+func (f Remote) brokersAt(urls []string) (out []*Broker, err error) {
 	if len(urls) == 0 {
 		if f.User+f.Password+f.PasswordFile+f.CA != "" {
 			err = command.UsageError("a login and --ca are for a remote broker; add --url URL")
@@ -87,31 +85,22 @@ func (f remoteFlags) brokersAt(urls []string) (out []*localBroker, err error) {
 			return nil, err
 		}
 		c := control.DialURL(u, config)
-		if !slices.ContainsFunc(out, func(a *localBroker) bool { return a.URL == c.URL }) {
-			out = append(out, &localBroker{Client: c, named: true})
+		if !slices.ContainsFunc(out, func(a *Broker) bool { return a.URL == c.URL }) {
+			out = append(out, &Broker{Client: c, named: true})
 		}
 	}
 	return out, nil
 }
 
-func (f remoteFlags) password() (string, error) {
+func (f Remote) password() (string, error) {
 	if f.PasswordFile == "" {
 		return cmp.Or(f.Password, os.Getenv("HOPWIRE_PASSWORD")), nil
 	}
-	data, err := spring.ReadFile(f.PasswordFile)
-	if err != nil {
-		return "", command.FileError{Err: fmt.Errorf("--password-file: %w", err)}
-	}
-	text, err := spring.Text(data)
-	if err != nil {
-		return "", command.FileError{Err: fmt.Errorf("--password-file: %w", err)}
-	}
-	line, _, _ := strings.Cut(text, "\n")
-	return strings.TrimSuffix(line, "\r"), nil
+	return command.ReadPassword(f.PasswordFile)
 }
 
 // parse returns a URL with its login. An error does not repeat the text, which may have a password.
-func (f remoteFlags) parse(text, password string) (*url.URL, error) {
+func (f Remote) parse(text, password string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
 		strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
@@ -129,7 +118,7 @@ func (f remoteFlags) parse(text, password string) (*url.URL, error) {
 
 // tlsFor returns the TLS configuration for a URL. As for the other commands, the javax.net.ssl
 // properties in the environment supply what no flag does.
-func (f remoteFlags) tlsFor(u *url.URL) (*tls.Config, error) {
+func (f Remote) tlsFor(u *url.URL) (*tls.Config, error) {
 	if u.Scheme != "https" {
 		if f.CA != "" {
 			return nil, command.UsageError("--ca needs a URL with https://; this one is not encrypted")
@@ -150,9 +139,9 @@ func (f remoteFlags) tlsFor(u *url.URL) (*tls.Config, error) {
 	return &tls.Config{RootCAs: c.Trusted, Certificates: c.Certificates}, nil
 }
 
-// find returns the selected brokers, at least one, and pings each. missing reports the named
+// Find returns the selected brokers, at least one, and pings each. missing reports the named
 // brokers that are not running. With a URL, brokers on this machine must be named to be selected.
-func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err error) {
+func (f Flags) Find(ctx context.Context) (out []*Broker, missing, err error) {
 	defer func() { assignMasters(out) }()
 	if f.usesAdminURL() {
 		out, err = f.findAtAdminURL(ctx)
@@ -172,5 +161,5 @@ func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err 
 	return append(out, remote...), missing, err
 }
 
-// named reports whether brokers were selected by name or URL.
-func (f brokerFlag) named() bool { return len(f.Broker)+len(f.URLs) > 0 }
+// Named reports whether brokers were selected by name or URL.
+func (f Flags) Named() bool { return len(f.Broker)+len(f.URLs) > 0 }

@@ -1,15 +1,18 @@
-package cli
+package change
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	jms "hopwire/internal/domain/selector"
-	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 )
 
@@ -53,14 +56,14 @@ func (f *messageFlags) request(action operate.Action, queue string) (r operate.M
 
 // transferArgs are the arguments of hopwire move and hopwire copy.
 type transferArgs struct {
-	brokerFlag
+	target.NetworkFlags
 	messageFlags
 	From string `arg:"" name:"queue" help:"The queue that has the messages."`
 	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME."`
 }
 
 func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action) error {
-	r, err := c.request(action, c.existingName(ctx, c.From))
+	r, err := c.request(action, c.ExistingName(ctx, c.From))
 	if err != nil {
 		return err
 	}
@@ -69,53 +72,96 @@ func (c *transferArgs) run(ctx context.Context, s *command.Streams, action opera
 		return err
 	}
 	r.To = to.String()
-	return applyToMessages(ctx, s, c.brokerFlag, forceFlag{Force: true}, r)
+	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
 }
 
-// moveCommand is hopwire move.
-type moveCommand struct{ transferArgs }
+// Move is hopwire move.
+type Move struct{ transferArgs }
 
 // Run moves messages.
-func (c *moveCommand) Run(ctx context.Context, s *command.Streams) error {
+func (c *Move) Run(ctx context.Context, s *command.Streams) error {
 	return c.run(ctx, s, operate.Move)
 }
 
-// copyCommand is hopwire copy.
-type copyCommand struct{ transferArgs }
+// Copy is hopwire copy.
+type Copy struct{ transferArgs }
 
 // Run copies messages.
-func (c *copyCommand) Run(ctx context.Context, s *command.Streams) error {
+func (c *Copy) Run(ctx context.Context, s *command.Streams) error {
 	return c.run(ctx, s, operate.Copy)
 }
 
-// retryCommand is hopwire retry.
-type retryCommand struct {
-	brokerFlag
+// Retry is hopwire retry.
+type Retry struct {
+	target.NetworkFlags
 	messageFlags
 	Queue string `arg:"" help:"A dead letter queue, such as ActiveMQ.DLQ."`
 }
 
 // Run moves dead letters back.
-func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
-	r, err := c.request(operate.Retry, c.existingName(ctx, c.Queue))
+func (c *Retry) Run(ctx context.Context, s *command.Streams) error {
+	r, err := c.request(operate.Retry, c.ExistingName(ctx, c.Queue))
 	if err != nil {
 		return err
 	}
-	return applyToMessages(ctx, s, c.brokerFlag, forceFlag{Force: true}, r)
+	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
 }
 
-// applyToMessages runs a request on the selected brokers that have its queue, one after the other.
-func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, force forceFlag,
-	r operate.MessageRequest) error {
-	brokers, text, err := which.brokersWith(ctx, r.Queue, destinationsOf,
-		func(st *manage.Status) string { return describeDestination(st, r.Queue) })
+// applyToMessages runs a request on the brokers that have its queue.
+func applyToMessages(ctx context.Context, s *command.Streams, which target.NetworkFlags,
+	force command.ForceFlag, r operate.MessageRequest,
+) error {
+	question := confirmation{force, string(r.Action) + " the selected messages of " + r.Queue}
+	if which.AllBrokers {
+		entry, err := selectNetwork(ctx, s, which.Flags, question, r.Queue)
+		if err != nil {
+			return err
+		}
+		return applyOnNetwork(ctx, s, entry, r)
+	}
+	brokers, err := selectBrokers(ctx, s, which.Flags, question, r.Queue)
 	if err != nil {
 		return err
 	}
-	what := string(r.Action) + " the selected messages of " + r.Queue + " on " + text
-	if err := force.confirmOrForce(ctx, s, what); err != nil {
+	err = applyOnEach(ctx, s, brokers, r)
+	target.NoteMessages(ctx, s.Err, brokers, r.Queue)
+	return err
+}
+
+func applyOnNetwork(ctx context.Context, s *command.Streams, entry target.Entry,
+	r operate.MessageRequest,
+) error {
+	request, err := json.Marshal(r)
+	if err != nil {
 		return err
 	}
+	bar := command.Progress{Out: s.Err, On: command.IsTerminal(s.Err)}
+	sofar := &operate.Applied{}
+	all, err := allbrokers.Follow[allbrokers.Applied](ctx, entry, "/all/messages/apply", request,
+		func(p *operate.Applied) {
+			sofar = p
+			bar.ShowBar(p.Examined, p.Total, p.Done)
+		})
+	bar.Clear()
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return command.InterruptedError("at least " + describeApplied(r, sofar))
+	case err != nil && sofar.Done > 0:
+		return fmt.Errorf("broker %s: %w, after at least %s", entry.Name, err, describeApplied(r, sofar))
+	case err != nil:
+		return err
+	}
+	for _, b := range all.Brokers {
+		printPart(s.Out, b.Broker, r.Queue+": "+describeApplied(r, &b.Applied))
+	}
+	err = printTotal(s.Out, &all.Coverage, r.Queue+": "+describeApplied(r, &all.Applied))
+	return cmp.Or(err, checkFound(r, all.Done+all.Rejected))
+}
+
+// applyOnEach runs a request on one broker after the other.
+func applyOnEach(ctx context.Context, s *command.Streams, brokers []*target.Broker,
+	r operate.MessageRequest,
+) error {
 	var found int64
 	for _, a := range brokers {
 		bar := command.Progress{Out: s.Err, On: command.IsTerminal(s.Err)}
@@ -128,10 +174,14 @@ func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, 
 		case err != nil:
 			return err
 		}
-		terminal.Fprintf(s.Out, "broker %s: %s: %s\n", a.among(brokers), r.Queue,
+		terminal.Fprintf(s.Out, "broker %s: %s: %s\n", a.Among(brokers), r.Queue,
 			describeApplied(r, result))
 		found += result.Done + result.Rejected
 	}
+	return checkFound(r, found)
+}
+
+func checkFound(r operate.MessageRequest, found int64) error {
 	if found == 0 && r.IDs != nil {
 		return message.Errorf(message.NotFound, "no waiting message of %s has that id; see hopwire"+
 			" browse", r.Queue)
@@ -145,8 +195,9 @@ var pastTense = map[operate.Action]string{operate.Delete: "deleted", operate.Mov
 func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	verb := pastTense[r.Action]
 	text := plural.Of(x.Done, "message") + " " + verb + command.TextIf(r.To != "", " to "+r.To)
-	left := notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt), command.TextIf(x.NotRetried > 0,
-		fmt.Sprintf("%d that did not come from another queue (use hopwire move)", x.NotRetried)),
+	left := command.Notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt),
+		command.TextIf(x.NotRetried > 0,
+			fmt.Sprintf("%d that did not come from another queue (use hopwire move)", x.NotRetried)),
 		command.TextIf(x.Rejected > 0,
 			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)),
 		command.TextIf(x.Unreadable > 0, fmt.Sprintf("%d whose body cannot be searched", x.Unreadable)))
@@ -159,7 +210,7 @@ func describeHeld(inFlight, transacted, inDoubt int64) string {
 		return command.TextIf(n > 0, fmt.Sprintf("%d %s", n,
 			why))
 	}
-	return notes(count(inFlight, "in flight to a consumer or peer"),
+	return command.Notes(count(inFlight, "in flight to a consumer or peer"),
 		count(transacted, "in open or prepared transactions"),
 		count(inDoubt, "in doubt (a peer may have them)"))
 }

@@ -1,4 +1,4 @@
-package cli
+package target
 
 import (
 	"context"
@@ -31,21 +31,21 @@ func TestExplainGivesUpOnABrokerOnlyIfAnotherHasAnswered(t *testing.T) {
 			answers: 2, took: 9*time.Second + minWait - 1, hasNotice: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var brokers []*localBroker
-			delays := map[*localBroker]time.Duration{}
+			var brokers []*Broker
+			delays := map[*Broker]time.Duration{}
 			for i, delay := range c.delays {
-				a := &localBroker{Client: &control.Client{Name: fmt.Sprint("b", i)}}
+				a := &Broker{Client: &control.Client{Name: fmt.Sprint("b", i)}}
 				a.URL = "http://" + a.Name
 				if !c.isPing {
-					a.presence = &manage.Presence{}
+					a.Presence = &manage.Presence{}
 				}
 				brokers = append(brokers, a)
 				delays[a] = delay
 			}
 			var notice strings.Builder
 			began := time.Now()
-			answers, err := askAll(withDeadline(t.Context(), &notice), brokers,
-				func(ctx context.Context, a *localBroker) (bool, error) {
+			answers, err := AskAll(WithDeadline(t.Context(), &notice), brokers,
+				func(ctx context.Context, a *Broker) (bool, error) {
 					return true, rungroup.Sleep(ctx, delays[a])
 				})
 			if took := time.Since(began); len(answers) != c.answers || took != c.took {

@@ -1,4 +1,4 @@
-package cli
+package target
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 
 // assignMasters decides which of the selected slaves stand for their masters: one of each group
 // whose master is not selected itself.
-func assignMasters(brokers []*localBroker) {
+func assignMasters(brokers []*Broker) {
 	for i, a := range brokers {
-		if !a.isStarting() {
+		if !a.IsStarting() {
 			continue
 		}
 		a.masterIsAsked = slices.ContainsFunc(brokers, a.isSlaveOf) ||
@@ -23,11 +23,11 @@ func assignMasters(brokers []*localBroker) {
 	}
 }
 
-func (a *localBroker) isSlaveOf(other *localBroker) bool {
-	if other.presence == nil || other.isStarting() || other.Name != a.Name {
+func (a *Broker) isSlaveOf(other *Broker) bool {
+	if other.Presence == nil || other.IsStarting() || other.Name != a.Name {
 		return false
 	}
-	own, others := a.presence.Group, other.presence.Group
+	own, others := a.Presence.Group, other.Presence.Group
 	if own == nil || others == nil {
 		return own == others
 	}
@@ -35,31 +35,32 @@ func (a *localBroker) isSlaveOf(other *localBroker) bool {
 		func(m manage.Member) bool { return m.Address == others.Address })
 }
 
-func (a *localBroker) sharesMasterWith(other *localBroker) bool {
-	return a.presence.Relays && other.standsForMaster() && other.Name == a.Name &&
-		other.presence.Group.Master == a.presence.Group.Master
+func (a *Broker) sharesMasterWith(other *Broker) bool {
+	return a.Presence.Relays && other.StandsForMaster() && other.Name == a.Name &&
+		other.Presence.Group.Master == a.Presence.Group.Master
 }
 
-func (a *localBroker) standsForMaster() bool {
-	return a.presence != nil && a.presence.Relays && a.presence.Group != nil && !a.masterIsAsked
+// StandsForMaster reports whether the broker is a slave through which its master is asked.
+func (a *Broker) StandsForMaster() bool {
+	return a.Presence != nil && a.Presence.Relays && a.Presence.Group != nil && !a.masterIsAsked
 }
 
-// master returns the master of a slave that standsForMaster.
-func (a *localBroker) master() *localBroker {
-	p := *a.presence
+// AsMaster returns the master of a slave that StandsForMaster.
+func (a *Broker) AsMaster() *Broker {
+	p := *a.Presence
 	p.Waits = ""
 	p.Relays = false
-	return &localBroker{Client: a.Master(), presence: &p, throughSlave: true}
+	return &Broker{Client: a.Master(), Presence: &p, ThroughSlave: true}
 }
 
-// withMasters replaces slaves by their masters. Beside a broker that has started, only a slave that
+// WithMasters replaces slaves by their masters. Beside a broker that has started, only a slave that
 // was asked for counts, so that a command for that broker needs no further options.
-func withMasters(brokers []*localBroker) []*localBroker {
-	anyStarted := slices.ContainsFunc(brokers, func(a *localBroker) bool { return !a.isStarting() })
+func WithMasters(brokers []*Broker) []*Broker {
+	anyStarted := slices.ContainsFunc(brokers, func(a *Broker) bool { return !a.IsStarting() })
 	out := slices.Clone(brokers)
 	for i, a := range out {
-		if a.standsForMaster() && (a.named || !anyStarted) {
-			out[i] = a.master()
+		if a.StandsForMaster() && (a.named || !anyStarted) {
+			out[i] = a.AsMaster()
 		}
 	}
 	return out
@@ -69,24 +70,24 @@ func withMasters(brokers []*localBroker) []*localBroker {
 // that runs the command must not time out because of another machine.
 const masterTimeout = 3 * time.Second
 
-// masterStatus returns the status of the master of a slave that standsForMaster.
-func (a *localBroker) masterStatus(ctx context.Context) (*manage.Status, error) {
+// MasterStatus returns the status of the master of a slave that StandsForMaster.
+func (a *Broker) MasterStatus(ctx context.Context) (*manage.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, masterTimeout)
 	defer cancel()
 	return a.Master().Status(ctx)
 }
 
-// slaveAttention returns the findings of a broker that waits to start. Those of a slave include
+// SlaveAttention returns the findings of a broker that waits to start. Those of a slave include
 // its master's, or say that they are unknown.
-func slaveAttention(ctx context.Context, a *localBroker, s *manage.Status, local bool,
+func SlaveAttention(ctx context.Context, a *Broker, s *manage.Status, local bool,
 ) *operate.NetworkAttention {
 	own := operate.FindingsOf(s)
 	unknown := operate.Finding{Severity: manage.Notice, Broker: s.Broker, Part: "broker",
 		Text: "this broker is a slave, so it knows nothing of the queues and the clients",
 		Fix:  "run the command on the master's machine, or give --url with the master's HTTP port"}
 	switch {
-	case a.standsForMaster():
-		ctx, cancel := forAddition(ctx)
+	case a.StandsForMaster():
+		ctx, cancel := ForAddition(ctx)
 		defer cancel()
 		if local {
 			ctx, cancel = context.WithTimeout(ctx, masterTimeout)

@@ -1,4 +1,4 @@
-package cli
+package lists
 
 import (
 	"context"
@@ -7,69 +7,81 @@ import (
 
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
 const defaultDLQ = "queue://ActiveMQ.DLQ"
 
-// deadLettersCommand is hopwire dead-letters.
-type deadLettersCommand struct {
-	brokerFlag
+// DeadLetters is hopwire dead-letters.
+type DeadLetters struct {
+	target.NetworkFlags
 	Queue string `arg:"" optional:"" help:"A queue or a wildcard. Default: all dead letter queues."`
 	JSON  bool   `help:"Print JSON."`
 }
 
 // Run lists the groups of dead letter queues.
-func (c *deadLettersCommand) Run(ctx context.Context, s *command.Streams) error {
+func (c *DeadLetters) Run(ctx context.Context, s *command.Streams) error {
 	var name message.Destination
 	if c.Queue != "" {
 		var err error
-		if name, err = command.ParseSingleName(c.existingName(ctx, c.Queue)); err != nil {
+		if name, err = command.ParseSingleName(c.ExistingName(ctx, c.Queue)); err != nil {
 			return err
 		}
 	}
-	read := c.readQueue
-	if name.IsZero() || name.IsPattern() {
-		read = c.readMatching
+	if c.AllBrokers {
+		return c.listNetwork(ctx, s.Out, name)
 	}
-	reports, err := read(ctx, name)
+	if name.IsZero() || name.IsPattern() {
+		return c.listMatching(ctx, s, name)
+	}
+	brokers, _, err := c.BrokersWithDestination(ctx, name.String())
+	if err != nil {
+		return err
+	}
+	reports, err := readQueue(ctx, brokers, name.String())
+	if err != nil {
+		return err
+	}
+	defer target.NoteMessages(ctx, s.Err, brokers, name.String())
+	return printDeadLetters(s.Out, reports, c.JSON)
+}
+
+func (c *DeadLetters) listMatching(ctx context.Context, s *command.Streams,
+	pattern message.Destination,
+) error {
+	brokers, err := c.FindAll(ctx)
+	if err != nil {
+		return err
+	}
+	brokers = target.Running(brokers)
+	defer target.NoteUnread(ctx, s.Err, brokers, "dead letters")
+	reports, err := readMatching(ctx, brokers, pattern)
 	if err != nil {
 		return err
 	}
 	return printDeadLetters(s.Out, reports, c.JSON)
 }
 
-func (c *deadLettersCommand) readQueue(ctx context.Context, name message.Destination,
-) (reports []deadLetterReport, err error) {
-	queue := name.String()
-	brokers, _, err := c.brokersWith(ctx, queue, destinationsOf,
-		func(st *manage.Status) string { return describeDestination(st, queue) })
-	if err != nil {
-		return nil, err
-	}
+func readQueue(ctx context.Context, brokers []*target.Broker, queue string,
+) (reports []DeadLetterReport, err error) {
 	for _, a := range brokers {
 		result, err := a.DeadLetters(ctx, queue)
 		if err != nil {
 			return nil, err
 		}
-		reports = append(reports, newDeadLetterReport(a.among(brokers), queue, result))
+		reports = append(reports, newDeadLetterReport(a.Among(brokers), queue, result))
 	}
 	return reports, nil
 }
 
 // readMatching reads the queues that match a pattern, or all dead letter queues if it is zero.
-func (c *deadLettersCommand) readMatching(ctx context.Context, pattern message.Destination,
-) ([]deadLetterReport, error) {
-	brokers, err := c.findAll(ctx)
-	if err != nil {
-		return nil, err
-	}
-	brokers = running(brokers)
-	lists, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker,
-	) (reports []deadLetterReport, err error) {
+func readMatching(ctx context.Context, brokers []*target.Broker, pattern message.Destination,
+) ([]DeadLetterReport, error) {
+	lists, err := target.AskAll(ctx, brokers, func(ctx context.Context, a *target.Broker,
+	) (reports []DeadLetterReport, err error) {
 		queues, err := deadLetterQueues(ctx, a, pattern)
 		for _, queue := range queues {
 			result, err := a.DeadLetters(ctx, queue)
@@ -79,7 +91,7 @@ func (c *deadLettersCommand) readMatching(ctx context.Context, pattern message.D
 			if err != nil {
 				return nil, err
 			}
-			reports = append(reports, newDeadLetterReport(a.among(brokers), queue, result))
+			reports = append(reports, newDeadLetterReport(a.Among(brokers), queue, result))
 		}
 		return reports, err
 	})
@@ -92,13 +104,13 @@ func (c *deadLettersCommand) readMatching(ctx context.Context, pattern message.D
 		what = "a queue that matches " + pattern.String()
 	}
 	return nil, message.Errorf(message.NotFound, "no running broker has %s (asked: %s)", what,
-		names(brokers))
+		target.Names(brokers))
 }
 
 // defaultQueueFirst gives the reports of ActiveMQ.DLQ the places that they have without the others,
 // where scripts expect them.
-func defaultQueueFirst(reports []deadLetterReport) []deadLetterReport {
-	var first, rest []deadLetterReport
+func defaultQueueFirst(reports []DeadLetterReport) []DeadLetterReport {
+	var first, rest []DeadLetterReport
 	for _, r := range reports {
 		if r.Queue == defaultDLQ {
 			first = append(first, r)
@@ -111,7 +123,7 @@ func defaultQueueFirst(reports []deadLetterReport) []deadLetterReport {
 
 // deadLetterQueues leaves out the empty queues, of which an individual strategy leaves many, unless
 // all are empty. The default queue is listed in any case, because scripts expect its report.
-func deadLetterQueues(ctx context.Context, a *localBroker, pattern message.Destination,
+func deadLetterQueues(ctx context.Context, a *target.Broker, pattern message.Destination,
 ) (queues []string, err error) {
 	page, err := a.Destinations(ctx, operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue},
 		Sort: operate.ByName})
@@ -124,13 +136,8 @@ func deadLetterQueues(ctx context.Context, a *localBroker, pattern message.Desti
 	var empty []string
 	for i := range page.Items {
 		d := &page.Items[i]
-		name, _ := message.ParseDestination(d.Name, message.Queue) // the broker has formatted it
-		isWanted := d.GetsDeadLetters || inspect.IsDeadLetterQueue(name)
-		if !pattern.IsZero() {
-			isWanted = name == pattern || policy.Matches(pattern, name)
-		}
 		switch {
-		case !isWanted:
+		case !isWanted(d, pattern):
 		case d.Size > 0, d.Name == defaultDLQ:
 			queues = append(queues, d.Name)
 		default:
@@ -141,4 +148,14 @@ func deadLetterQueues(ctx context.Context, a *localBroker, pattern message.Desti
 		return empty[:min(len(empty), 1)], nil
 	}
 	return queues, nil
+}
+
+// isWanted reports whether a queue matches a pattern, or if that is zero, whether it has dead
+// letters.
+func isWanted(d *operate.Destination, pattern message.Destination) bool {
+	name := operate.ParseListed(d.Name)
+	if pattern.IsZero() {
+		return d.GetsDeadLetters || inspect.IsDeadLetterQueue(name)
+	}
+	return name == pattern || policy.Matches(pattern, name)
 }

@@ -1,0 +1,90 @@
+package change
+
+import (
+	"context"
+	"fmt"
+
+	"hopwire/internal/base/plural"
+	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/target"
+	"hopwire/internal/manage"
+)
+
+// oneDurable names a durable subscription.
+type oneDurable struct {
+	target.Flags
+	ClientID string `arg:"" name:"clientID" help:"The client id of the subscriber."`
+	Name     string `arg:"" name:"name" help:"The name of the subscription."`
+}
+
+func (c *oneDurable) what() string { return "durable subscription " + c.Name + " of " + c.ClientID }
+
+// find returns the brokers that have the subscription, and a description of them.
+func (c *oneDurable) find(ctx context.Context) ([]*target.Broker, string, error) {
+	if c.ClientID == "" || c.Name == "" {
+		return nil, "", command.UsageError(
+			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID")
+	}
+	return c.BrokersWith(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
+		for i := range st.Subscriptions {
+			if x := &st.Subscriptions[i]; x.Name == c.Name && x.ClientID == c.ClientID {
+				return fmt.Sprintf("%s, %s", x.Destination, plural.Of(x.Size, "message"))
+			}
+		}
+		return ""
+	})
+}
+
+// AdoptDurable is hopwire adopt-durable.
+type AdoptDurable struct {
+	oneDurable
+	Peer string `placeholder:"NAME" help:"The peer's new name, if it was renamed."`
+}
+
+// Run hands an orphaned subscription to a bridge.
+func (c *AdoptDurable) Run(ctx context.Context, s *command.Streams) error {
+	brokers, _, err := c.find(ctx)
+	if err != nil {
+		return err
+	}
+	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
+		x, err := a.AdoptDurable(ctx, c.ClientID, c.Name, c.Peer)
+		if err != nil {
+			return "", err
+		}
+		return fmt.Sprintf("connector %s is forwarding %s to %s; %s is deleted once it is empty",
+			x.Connector, plural.Of(x.Size, "message"), x.Peer, c.what()), nil
+	})
+}
+
+// RemoveDurable is hopwire remove-durable.
+type RemoveDurable struct {
+	oneDurable
+	command.ForceFlag
+}
+
+// Run deletes a durable subscription.
+func (c *RemoveDurable) Run(ctx context.Context, s *command.Streams) error {
+	brokers, text, err := c.find(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.Confirm(ctx, s, "delete "+c.what()+" on "+text); err != nil {
+		return err
+	}
+	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
+		r, err := a.RemoveDurable(ctx, c.ClientID, c.Name)
+		if err != nil {
+			return "", err
+		}
+		return c.what() + " was deleted" + describeRemoved(r), nil
+	})
+}
+
+func subscriptionsOf(st *manage.Status) (names []string) {
+	for i := range st.Subscriptions {
+		x := &st.Subscriptions[i]
+		names = append(names, "durable subscription "+x.Name+" of "+x.ClientID)
+	}
+	return names
+}
