@@ -178,6 +178,10 @@ func TestAScaleInUnderLoadLosesAndDoublesNothing(t *testing.T) {
 		for i := range 4 {
 			c.awaitStatus(i, `"found":3`, true)
 		}
+		wait.For(t, wait.Timeout, "one pod to reach the API of all", func() (string, bool) {
+			body, _ := c.get(c.pods[0], "/api/v1/all/brokers", "admin", password)
+			return body, strings.Contains(body, `"complete":true`) && strings.Count(body, `"broker"`) == 4
+		})
 		backlogs := [][]string{send(t, c.session(2, password), client.Queue("backlog.2"), "a", 1000),
 			send(t, c.session(3, password), client.Queue("backlog.3"), "b", 1000)}
 
