@@ -3,7 +3,7 @@
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { hasBridges, leave, mayChange, outage, overview, session } from "./api/live";
-import { useQuery } from "./api/query";
+import { AskedBroker, useQuery } from "./api/query";
 import type { Health, Overview } from "./api/schema";
 import { clock, compact, sentence } from "./format";
 import { WrongBroker } from "./map/consoles";
@@ -11,6 +11,7 @@ import { BridgePage, BridgesPage } from "./pages/bridges";
 import { BrokerPage } from "./pages/broker";
 import { ConnectionPage, ConnectionsPage } from "./pages/clients";
 import { JobPage, SubscriptionPage } from "./pages/contents";
+import { DeadLettersPage } from "./pages/deadletters";
 import { DestinationPage } from "./pages/destination";
 import { QueuesPage, TopicsPage } from "./pages/destinations";
 import { DurablesPage } from "./pages/durables";
@@ -30,6 +31,7 @@ import { Badge, Button, Empty, loading, Name, Notice } from "./ui/basics";
 import { Overlays } from "./ui/dialog";
 import { worstOf } from "./ui/findings";
 import { Icon, type IconName } from "./ui/icon";
+import { allBrokers, chosenView, remote, view } from "./view";
 
 interface Section {
   label: string;
@@ -58,6 +60,7 @@ const sections: Section[] = [
     pages: { queues: QueuesPage, queue: DestinationPage, message: MessagePage },
     count: (of) => of.counts.queues,
   },
+  { label: "Dead letters", icon: "undo", pages: { "dead-letters": DeadLettersPage } },
   {
     label: "Topics",
     icon: "topic",
@@ -101,16 +104,36 @@ const sections: Section[] = [
   { label: "Reason codes", icon: "help", pages: { reasons: ReasonsPage } },
 ];
 
+/** These pages show the brokers of the view. */
+const pagesOfView = new Set([
+  "queues",
+  "queue",
+  "dead-letters",
+  "topics",
+  "topic",
+  "connections",
+  "durables",
+  "jobs",
+]);
+/** These pages show one broker, which their link names. All others show the opened broker. */
+const pagesOfAnyBroker = new Set(["message", "connection", "subscription", "job", "users"]);
+
+/** shownBrokers returns allBrokers, another broker's name, or "". */
+function shownBrokers(): string {
+  if (pagesOfView.has(route.value.page)) return view.value;
+  return pagesOfAnyBroker.has(route.value.page) ? remote(param("at")) : "";
+}
+
 const isCurrent = (section: Section) => Object.hasOwn(section.pages, route.value.page);
 
 function SectionLink({ section }: { section: Section }) {
   if (section.forAdministrators && !mayChange.value) return null;
-  const n = overview.value && section.count?.(overview.value);
+  const first = Object.keys(section.pages)[0] ?? "";
+  // The overview counts only what this broker has, which would contradict a list of others.
+  const isOwn = !pagesOfView.has(first) || !chosenView.value;
+  const n = isOwn && overview.value && section.count?.(overview.value);
   return (
-    <a
-      href={href(Object.keys(section.pages)[0] ?? "")}
-      aria-current={isCurrent(section) ? "page" : undefined}
-    >
+    <a href={href(first)} aria-current={isCurrent(section) ? "page" : undefined}>
       <Icon name={section.icon} />
       {section.label}
       {!!n && <small aria-hidden="true">{compact(n)}</small>}
@@ -192,6 +215,7 @@ function Content({ identity }: { identity: string }) {
     );
   }
   if (!current) return loading;
+  const shown = shownBrokers();
   return (
     <>
       {outage.value && (
@@ -201,7 +225,9 @@ function Content({ identity }: { identity: string }) {
         </Notice>
       )}
       <WrongBroker />
-      <Page key={identity} />
+      <AskedBroker.Provider value={shown === allBrokers ? "" : shown}>
+        <Page key={`${identity} ${shown}`} />
+      </AskedBroker.Provider>
     </>
   );
 }

@@ -35,6 +35,7 @@ export function setParams(changes: Params) {
   route.value = parse();
 }
 
-export function destinationHref(name: string): string {
-  return href(isTopic(name) ? "topic" : "queue", { name });
+/** destinationHref leads to one broker's part, or without `at` to the operator's chosen view. */
+export function destinationHref(name: string, at?: string): string {
+  return href(isTopic(name) ? "topic" : "queue", { name, at });
 }

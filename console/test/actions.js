@@ -108,7 +108,7 @@ step(
     assert.deepEqual(sizes, [54, 2, 5]);
     await see(page.locator(".stats"), /^54$/);
     await press(page, "Purge");
-    await see(page.getByRole("dialog"), "Delete all 54 messages of work?");
+    await see(page.getByRole("dialog"), "Delete all 54 messages of work on hub?");
     await confirm(page, "Delete", "Deleted 54 messages");
     assert.equal(await size(page, "work"), 0);
     await press(page, "Reasons");

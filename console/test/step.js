@@ -7,7 +7,7 @@ import { desktop, launch } from "./browser.js";
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {import("playwright-core").Locator} Locator */
 
-/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "follower" | "edge" | "absent" | "markup", string>} */
+/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "follower" | "edge" | "absent" | "markup" | "view" | "lastPid", string>} */
 export const setting = JSON.parse(process.env.CONSOLE_SETTING ?? "{}");
 export const browser = await launch();
 
@@ -22,9 +22,20 @@ const pages = new Map();
 /** base is the console's address in the running step. */
 let base = "";
 
+/**
+ * newPageOf opens a page whose operator has chosen the view of the setting, if it has one.
+ * @param {typeof operator} user
+ */
+async function newPageOf(user) {
+  const localStorage = setting.view ? [{ name: "hopwire.view", value: setting.view }] : [];
+  const addresses = [setting.console, setting.proxied ?? setting.console];
+  const origins = addresses.map((address) => ({ origin: new URL(address).origin, localStorage }));
+  return browser.newPage({ httpCredentials: user, storageState: { cookies: [], origins } });
+}
+
 /** @param {typeof operator} user */
 async function blankPageOf(user) {
-  const page = pages.get(user) ?? (await browser.newPage({ httpCredentials: user }));
+  const page = pages.get(user) ?? (await newPageOf(user));
   pages.set(user, page);
   page.setDefaultTimeout(patienceMs);
   await page.setViewportSize(desktop);

@@ -25,6 +25,8 @@ import (
 // markup is used as a name, a header and a body. It would load an image if it became HTML.
 const markup = `<img src=x onerror=alert(1)>"'&amp;#%2F`
 
+const consoleUsers = "operator: hunter22, admin\nviewer: letmelook, user\n"
+
 // network is edge <-> hub -> legacy. The hub also has a bridge to a broker that never starts.
 type network struct {
 	edge, hub, legacy, absent *broker.Broker
@@ -36,7 +38,7 @@ type network struct {
 }
 
 func startNetwork(t *testing.T) *network {
-	users := certs.File(t, "users", []byte("operator: hunter22, admin\nviewer: letmelook, user\n"))
+	users := certs.File(t, "users", []byte(consoleUsers))
 	serve := func() (address string, flags []string) {
 		address = fmt.Sprintf("127.0.0.1:%d", broker.FreePort(t))
 		return "http://" + address + "/", []string{"--http", address, "--http-users", users}
@@ -122,21 +124,22 @@ func behindPrefix(t *testing.T, console string) string {
 func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
 	need.Slow(t)
 	need.Chromium(t)
+	n := startNetwork(t)
+	n.populate(t)
+	runSteps(t, "all.js", map[string]string{"console": n.console, "slave": n.slave, "view": "hub",
+		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
+		"member": n.member, "edge": n.edgeConsole, "master": n.master, "follower": n.follower})
+}
+
+// runSteps runs a file of console/test, which finds the setting in step.js.
+func runSteps(t *testing.T, file string, setting map[string]string) {
 	dir := need.Node(t)
 	// Go's test cache notices only the files that this process reads.
 	_, err := os.ReadDir(filepath.Join(dir, "test"))
 	must.OK(t, err)
-
-	n := startNetwork(t)
-	n.populate(t)
-	setting, err := json.Marshal(map[string]string{"console": n.console, "slave": n.slave,
-		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
-		"member": n.member, "edge": n.edgeConsole, "master": n.master, "follower": n.follower})
-	must.OK(t, err)
 	node := exec.CommandContext(t.Context(), "node", "--test-reporter=spec",
-		"--test-name-pattern="+cmp.Or(os.Getenv("CONSOLE_STEPS"), "."),
-		filepath.Join(dir, "test", "all.js"))
-	node.Env = append(os.Environ(), "CONSOLE_SETTING="+string(setting))
+		"--test-name-pattern="+cmp.Or(os.Getenv("CONSOLE_STEPS"), "."), filepath.Join(dir, "test", file))
+	node.Env = append(os.Environ(), "CONSOLE_SETTING="+string(must.Get(json.Marshal(setting))(t)))
 	out, err := node.CombinedOutput()
 	t.Logf("\n%s", out)
 	must.OK(t, err)

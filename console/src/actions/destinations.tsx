@@ -1,68 +1,88 @@
-// The actions on a whole queue or topic.
+// The actions on a whole queue or topic. A broker is a value of the view.
 
 import { post } from "../api/client";
-import type { DestinationDetail as Destination } from "../api/schema";
+import { reportOf } from "../api/coverage";
+import type { Destination } from "../api/lists";
 import { isTopic, physicalName, plural } from "../format";
 import { destinationHref, go, href } from "../route";
 import { Action } from "../ui/basics";
 import { act, ask, Field } from "../ui/dialog";
+import { allBrokers, onBrokers, view } from "../view";
 import { askToApply } from "./messages";
 import { askToSend, askToSendFile } from "./send";
 
+/** oneOf returns the broker for an action that needs a single one. */
+const oneOf = (broker: string) => (broker === allBrokers ? "" : broker);
+
 export function askToCreate(kind: "queue" | "topic") {
+  const broker = oneOf(view.value);
   ask({
-    title: `Create a ${kind}`,
+    title: `Create a ${kind}${onBrokers(broker)}`,
     body: <Field label="Name" name="name" required />,
     confirm: "Create",
     async run({ field }) {
       const name = `${kind}://${physicalName(field("name").trim())}`;
-      await post("destinations/create", { name });
-      go(destinationHref(name));
+      await post("destinations/create", { name }, broker);
+      go(destinationHref(name, broker));
       return `Created ${name}.`;
     },
   });
 }
 
-function askToDelete({ name, size }: Destination) {
+function askToDelete({ name, size }: Destination, broker: string) {
   const kind = isTopic(name) ? "topic" : "queue";
   ask({
-    title: `Delete ${kind} ${physicalName(name)}?`,
+    title: `Delete ${kind} ${physicalName(name)}${onBrokers(broker)}?`,
     body: <p>This also deletes its {plural(size, "message")}, and cannot be undone.</p>,
     confirm: `Delete ${kind}`,
     danger: true,
     async run() {
-      const { dropped, remark } = await post("destinations/delete", { name });
+      const result =
+        broker === allBrokers
+          ? await post("all/destinations/delete", { name })
+          : { ...(await post("destinations/delete", { name }, broker)), complete: true };
+      const dropped = plural(result.dropped, "message");
+      const report = reportOf(result, `Deleted ${name} with ${dropped}. ${result.remark ?? ""}`);
       go(href(kind + "s"));
-      return `Deleted ${name} with ${plural(dropped, "message")}. ${remark ?? ""}`;
+      return report;
     },
   });
 }
 
-export const resume = (name: string) =>
-  act(post("destinations/resume", { name }), "Resumed the deliveries.");
+export function setPaused(name: string, paused: boolean, broker: string) {
+  const path = paused ? "destinations/pause" : "destinations/resume";
+  const done = `${paused ? "Paused" : "Resumed"} the deliveries`;
+  if (broker === allBrokers) {
+    act(post(`all/${path}`, { name }), (result) =>
+      reportOf(result, `${done} on ${plural(result.brokers.length, "broker")}.`),
+    );
+  } else {
+    act(post(path, { name }, broker), `${done}${onBrokers(broker)}.`);
+  }
+}
 
 export function DestinationActions({ destination }: { destination: Destination }) {
   const { name, paused, size } = destination;
   const queue = !isTopic(name);
-  const togglePause = () =>
-    paused ? resume(name) : act(post("destinations/pause", { name }), "Paused the deliveries.");
+  const broker = view.value;
+  const purge = () => askToApply("delete", { queue: name, total: size, broker });
   return (
     <>
       {queue && (
-        <Action icon={paused ? "play" : "pause"} onClick={togglePause}>
+        <Action icon={paused ? "play" : "pause"} onClick={() => setPaused(name, !paused, broker)}>
           {paused ? "Resume" : "Pause"}
         </Action>
       )}
       {queue && (
-        <Action kind="danger" onClick={() => askToApply("delete", { queue: name, total: size })}>
+        <Action kind="danger" onClick={purge}>
           Purge
         </Action>
       )}
-      <Action kind="danger" icon="trash" onClick={() => askToDelete(destination)}>
+      <Action kind="danger" icon="trash" onClick={() => askToDelete(destination, broker)}>
         Delete {queue ? "queue" : "topic"}
       </Action>
-      <Action onClick={() => askToSendFile(name)}>Send file</Action>
-      <Action kind="primary" icon="send" onClick={() => askToSend(name)}>
+      <Action onClick={() => askToSendFile(name, oneOf(broker))}>Send file</Action>
+      <Action kind="primary" icon="send" onClick={() => askToSend(name, oneOf(broker))}>
         Send
       </Action>
     </>

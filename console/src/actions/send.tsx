@@ -6,6 +6,7 @@ import type { SendRequest } from "../api/schema";
 import { bytes, plural, shortName } from "../format";
 import { Button } from "../ui/basics";
 import { ask, Field, type Job, NumberField } from "../ui/dialog";
+import { onBrokers } from "../view";
 
 const types = ["string", "boolean", "byte", "short", "int", "long", "float", "double"];
 
@@ -104,21 +105,24 @@ function requestOf(destination: string, job: Job): SendRequest {
   };
 }
 
-export function askToSend(destination: string) {
+export function askToSend(destination: string, broker: string) {
   ask({
-    title: `Send a message to ${shortName(destination)}`,
+    title: `Send a message to ${shortName(destination)}${onBrokers(broker)}`,
     body: form,
     confirm: "Send",
-    run: async (job) => `Sent ${(await post("messages/send", requestOf(destination, job))).id}`,
+    async run(job) {
+      const { id } = await post("messages/send", requestOf(destination, job), broker);
+      return `Sent ${id}`;
+    },
   });
 }
 
 /** maxFileBytes leaves room for the escapes of JSON within the limit of a request. */
 const maxFileBytes = 5 << 20;
 
-export function askToSendFile(destination: string) {
+export function askToSendFile(destination: string, broker: string) {
   ask({
-    title: `Send a file of messages to ${shortName(destination)}`,
+    title: `Send a file of messages to ${shortName(destination)}${onBrokers(broker)}`,
     confirm: "Send",
     body: (
       <>
@@ -141,7 +145,8 @@ export function askToSendFile(destination: string) {
         user: field("user"),
         password: field("password"),
       };
-      return `Sent ${plural((await post("messages/send-file", request, signal)).count, "message")}.`;
+      const sent = await post("messages/send-file", request, broker, signal);
+      return `Sent ${plural(sent.count, "message")}.`;
     },
   });
 }

@@ -1,5 +1,6 @@
 // Typed requests to the broker's JSON API.
 
+import type { Coverage } from "./coverage";
 import type * as T from "./schema";
 
 /** Page is one page of a list. */
@@ -37,9 +38,14 @@ export function queryString(params: object): string {
   return text && "?" + text;
 }
 
-/** apiUrl resolves a path against the page's, leaving out any password in the page's address. */
-export function apiUrl(path: string, params: object = {}): string {
-  return new URL(`api/v1/${path}${queryString(params)}`, location.origin + location.pathname).href;
+/**
+ * apiUrl resolves a path against the page's, leaving out any password in the page's address. With a
+ * broker's name, the opened broker passes the request on to that broker.
+ */
+export function apiUrl(path: string, params: object = {}, broker = ""): string {
+  const at = broker && `at/${encodeURIComponent(broker)}/`;
+  const base = location.origin + location.pathname;
+  return new URL(`api/v1/${at}${path}${queryString(params)}`, base).href;
 }
 
 async function request(url: string, init: RequestInit): Promise<Response> {
@@ -56,21 +62,23 @@ export async function get<P extends Query>(
   path: P,
   params: QueryParams<P>,
   signal: AbortSignal,
+  broker = "",
 ): Promise<Answer<P>> {
-  return (await request(apiUrl(path, params), { signal })).json();
+  return (await request(apiUrl(path, params, broker), { signal })).json();
 }
 
-function postJson(path: string, body: object, accept: string, signal?: AbortSignal) {
+function postJson(url: string, body: object, accept: string, signal?: AbortSignal) {
   const headers = { "Content-Type": "application/json", Accept: accept };
-  return request(apiUrl(path), { method: "POST", headers, body: JSON.stringify(body), signal });
+  return request(url, { method: "POST", headers, body: JSON.stringify(body), signal });
 }
 
 export async function post<P extends keyof T.Changes>(
   path: P,
   body: T.Changes[P]["request"],
+  broker = "",
   signal?: AbortSignal,
 ): Promise<T.Changes[P]["response"]> {
-  return (await postJson(path, body, "application/json", signal)).json();
+  return (await postJson(apiUrl(path, {}, broker), body, "application/json", signal)).json();
 }
 
 /** signOut ends a session of single sign-on, here and then at the identity provider. */
@@ -114,32 +122,60 @@ async function follow<Sofar>(
   throw new ApiError(`The connection ended early. ${lost}`, 0);
 }
 
+/** allBrokers stands for the whole network where a broker's name is expected. */
+export const allBrokers = "*";
+
+/** messagesUrl is apiUrl for a path that also exists for allBrokers. */
+export function messagesUrl(
+  path: `messages/${"apply" | "search" | "export"}`,
+  params: object,
+  broker: string,
+): string {
+  return broker === allBrokers ? apiUrl(`all/${path}`, params) : apiUrl(path, params, broker);
+}
+
+/** ApplyRequest has maxSequence for one broker, or maxSequences for all. */
+export type ApplyRequest = T.MessageRequest &
+  Pick<T.Changes["all/messages/apply"]["request"], "maxSequences">;
+
 /** apply deletes, moves, copies or retries messages. Aborting the signal stops it. */
 export async function apply(
-  body: T.MessageRequest,
+  body: ApplyRequest,
+  broker: string,
   progress: (sofar: T.Applied) => void,
   signal: AbortSignal,
-): Promise<T.Applied> {
-  const response = await postJson("messages/apply", body, "text/event-stream", signal);
+): Promise<T.Applied & Coverage> {
+  const url = messagesUrl("messages/apply", {}, broker);
+  const response = await postJson(url, body, "text/event-stream", signal);
   return follow(response, progress, "Some messages may have been processed.");
+}
+
+/** Found is the result of a search of one broker, or of all. */
+export interface Found extends Omit<T.SearchResult, "items" | "maxSequence">, Coverage {
+  items: (T.Match & { broker?: string })[];
+  maxSequence?: number;
+  maxSequences?: string[];
 }
 
 /** search reads a whole queue. Aborting the signal stops it. */
 export async function search(
   params: QueryParams<"messages/search">,
-  progress: (sofar: T.SearchResult) => void,
+  broker: string,
+  progress: (sofar: Found) => void,
   signal: AbortSignal,
-): Promise<T.SearchResult> {
+): Promise<Found> {
   const init = { headers: { Accept: "text/event-stream" }, signal };
-  return follow(await request(apiUrl("messages/search", params), init), progress, "Search again.");
+  const response = await request(messagesUrl("messages/search", params, broker), init);
+  return follow(response, progress, "Search again.");
 }
 
 /** watch reports a destination's new messages until the broker or the signal ends the stream. */
 export async function watch(
   params: { destination: string; bodyBytes: number },
+  broker: string,
   show: (traffic: T.Traffic) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const response = await request(apiUrl("messages/watch", params), { signal });
+  const response = await request(apiUrl("messages/watch", params, broker), { signal });
   await follow(response, show, "Messages are missed until it is back.", "traffic");
 }

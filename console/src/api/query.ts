@@ -1,7 +1,8 @@
 // Polling for the data of one page.
 
 import { signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
+import { createContext } from "preact";
+import { useContext, useEffect, useState } from "preact/hooks";
 import {
   type Answer,
   type ApiError,
@@ -17,6 +18,11 @@ export interface Result<Data> {
   data?: Data;
   error?: ApiError;
 }
+
+/** AskedBroker is the broker to which the queries below it go. "" is the opened broker. */
+export const AskedBroker = createContext("");
+
+export const useAskedBroker = () => useContext(AskedBroker);
 
 /** generation counts the calls of refresh. */
 export const generation = signal(0);
@@ -40,13 +46,17 @@ export function everySurvey(answer: { brokers: { length: number }; unanswered: o
  * useQuery repeats a GET while its component is mounted and the tab is visible. The next request
  * starts everyMs after the last answer, so a slow broker gets fewer; with 0 there is only one.
  * When the parameters change, the old data stay until the new arrive, so that a table does not
- * flicker while the user types. With null parameters there is no request.
+ * flicker while the user types. With null parameters there is no request. The request goes to
+ * the AskedBroker, unless the caller names a broker.
  */
 export function useQuery<P extends Query>(
   path: P,
   params: QueryParams<P> | null,
   everyMs: number | ((answer: Answer<P>) => number) = 2000,
+  named?: string,
 ): Result<Answer<P>> {
+  const inherited = useAskedBroker();
+  const broker = named ?? (path.startsWith("all/") ? "" : inherited);
   const [result, setResult] = useState<Result<Answer<P>>>({});
   // Unlike the object, its text is the same in every rendering.
   const query = JSON.stringify(params);
@@ -60,7 +70,7 @@ export function useQuery<P extends Query>(
     async function poll() {
       let pauseMs = typeof everyMs === "number" ? everyMs : 2000;
       try {
-        const data = await get(path, JSON.parse(query), stopped.signal);
+        const data = await get(path, JSON.parse(query), stopped.signal, broker);
         setResult({ data });
         if (typeof everyMs !== "number") pauseMs = everyMs(data);
       } catch (cause) {
@@ -77,7 +87,7 @@ export function useQuery<P extends Query>(
       stopped.abort();
       clearTimeout(timer);
     };
-  }, [path, query, everyMs, active, round]);
+  }, [path, query, broker, everyMs, active, round]);
 
   return result;
 }

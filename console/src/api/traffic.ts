@@ -3,6 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { type ApiError, asApiError, watch } from "./client";
 import { visible } from "./live";
+import { useAskedBroker } from "./query";
 import type { Message, Traffic } from "./schema";
 
 export const trafficBodyBytes = 4096;
@@ -31,6 +32,7 @@ function add(old: Watched, { items, skipped }: Traffic): Watched {
 /** useTraffic watches a destination while `on` is set and the tab is visible. */
 export function useTraffic(destination: string, on: boolean): Watched {
   const [watched, set] = useState<Watched>({ latest: [], seen: 0, skipped: 0, connected: false });
+  const broker = useAskedBroker();
   const active = on && visible.value;
 
   useEffect(() => {
@@ -41,7 +43,7 @@ export function useTraffic(destination: string, on: boolean): Watched {
       let pauseMs = 0;
       try {
         const params = { destination, bodyBytes: trafficBodyBytes };
-        await watch(params, (traffic) => set((old) => add(old, traffic)), stopped.signal);
+        await watch(params, broker, (traffic) => set((old) => add(old, traffic)), stopped.signal);
       } catch (cause) {
         if (stopped.signal.aborted) return;
         set((old) => ({ ...old, connected: false, error: asApiError(cause) }));
@@ -55,7 +57,7 @@ export function useTraffic(destination: string, on: boolean): Watched {
       clearTimeout(timer);
       set((old) => ({ ...old, connected: false }));
     };
-  }, [destination, active]);
+  }, [destination, broker, active]);
 
   return watched;
 }

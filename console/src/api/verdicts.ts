@@ -2,27 +2,27 @@
 // must give the same cause.
 
 import { brokerName, hasBridges } from "./live";
-import { everySurvey, useQuery } from "./query";
+import { everySurvey, useAskedBroker, useQuery } from "./query";
 import type { Finding } from "./schema";
 
 export const asking = "asking the other brokers";
 
 /**
- * Verdicts returns the network's finding about one of this broker's destinations. The result is
- * `asking` before the answer, and undefined if this broker's own cause stands.
+ * Verdicts returns the network's finding about a destination of the holder, which is by default the
+ * asked broker. The result is `asking` before the answer, and undefined if this broker's own cause stands.
  */
-type Verdicts = (destination: string) => Finding | typeof asking | undefined;
+type Verdicts = (destination: string, holder?: string) => Finding | typeof asking | undefined;
 
 /** useVerdicts asks the network while `needed` is set. */
 export function useVerdicts(needed: boolean): Verdicts {
+  const asked = useAskedBroker() || brokerName.value;
   const asks = needed && hasBridges.value;
-  const { data, error } = useQuery("attention", asks ? {} : null, everySurvey);
-  return (destination) => {
+  const { data, error } = useQuery("attention", asks ? {} : null, everySurvey, "");
+  return (destination, holder = asked) => {
     if (!asks || error) return undefined;
     if (!data) return asking;
     return data.findings.find(
-      ({ broker, subject, limit }) =>
-        broker === brokerName.value && subject === destination && !limit,
+      ({ broker, subject, limit }) => broker === holder && subject === destination && !limit,
     );
   };
 }

@@ -1,4 +1,4 @@
-// Links to the consoles of other brokers. Changes are made there, and never travel over a bridge.
+// Links to the consoles of other brokers.
 
 import { brokerName, network } from "../api/live";
 import { href, param } from "../route";

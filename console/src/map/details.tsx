@@ -1,7 +1,7 @@
 // The panels beside the map for a selected queue, broker or link.
 
 import { ConnectorSwitch } from "../actions/connectors";
-import { brokerName } from "../api/live";
+import { brokerName, hasPeers } from "../api/live";
 import type { Result } from "../api/query";
 import type { Location, MapBridge, MapBroker, Whereabouts } from "../api/schema";
 import {
@@ -20,6 +20,7 @@ import { Badge, Empty, Facts, Loaded, Name, Notice } from "../ui/basics";
 import { FindingList } from "../ui/finding";
 import { AllCauses, Cause, hasObstacle, MainCause } from "../ui/reasons";
 import { SearchField } from "../ui/table";
+import { allBrokers } from "../view";
 import { faceOf } from "./broker";
 import { ConsoleLink } from "./consoles";
 import { type Graph, inTrouble, isUp, kindText, lanesOf, type Link } from "./graph";
@@ -60,7 +61,7 @@ function BrokerShare({ here, location }: { here: Whereabouts; location: Location
       {here.consumers.length > 0 && unlisted > 0 && <p class="muted">and {count(unlisted)} more</p>}
       {here.sizeUnknown && <p class="muted">This broker does not report its messages.</p>}
       {here.broker === brokerName.value && (
-        <a class="button" href={destinationHref(location.destination)}>
+        <a class="button" href={destinationHref(location.destination, here.broker)}>
           Open on this broker
         </a>
       )}
@@ -89,6 +90,11 @@ function Shares({ location }: { location: Location }) {
   return (
     <>
       {cause && <MainCause cause={cause} destination={destination} />}
+      {hasPeers.value && involved.length > 0 && (
+        <a class="button" href={destinationHref(destination, allBrokers)}>
+          Open for all brokers
+        </a>
+      )}
       {involved.slice(0, maxBrokers).map((here) => (
         <BrokerShare key={here.broker} here={here} location={location} />
       ))}
@@ -180,6 +186,11 @@ export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph
       {broker.local && (
         <a class="button" href={href("broker")}>
           All details
+        </a>
+      )}
+      {!broker.local && report && (
+        <a class="button" href={href("queues", { at: name })}>
+          Show its queues
         </a>
       )}
       {!broker.local && report && (

@@ -2,24 +2,32 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { ExportLink, MessageActions, type Scope } from "../actions/messages";
+import type { QueryParams } from "../api/client";
+import type { Coverage } from "../api/coverage";
+import { everyFanOut, type Placed } from "../api/lists";
 import { mayChange } from "../api/live";
-import { refresh, useQuery } from "../api/query";
+import { refresh, type Result, useQuery } from "../api/query";
 import type { Match, Message } from "../api/schema";
 import { useSearch } from "../api/search";
 import { bytes, count, dateTime, isDeadLetterQueue, printable, words } from "../format";
 import { href, param, setParams } from "../route";
 import { Badge, Button, Empty, Loaded, Name } from "../ui/basics";
 import { type Column, pageOf, Pager, paging, SearchField, Table } from "../ui/table";
+import { Incomplete, withBroker } from "../ui/view";
+import { remote, showsAll, view } from "../view";
 import { DeadLetterGroups, SearchProgress, SearchSummary } from "./search";
 
 const previewBytes = 160;
 /** A search lists this many messages. Its actions apply to all that it has found. */
 const listedMatches = 500;
 
+type Row = Placed<Match>;
+
 /** asMatch gives a browsed message the form of one that a search has found. */
-function asMatch({ id, state, arrivedMs, priority, body }: Message): Match {
+function asMatch({ id, state, arrivedMs, priority, body, broker }: Placed<Message>): Row {
   const excerpt = { before: "", text: "", after: body.text ?? "" };
-  return { id, state, arrivedMs, priority, bodyType: body.type, length: body.length, ...excerpt };
+  const content = { bodyType: body.type, length: body.length, ...excerpt };
+  return { id, state, arrivedMs, priority, broker, ...content };
 }
 
 const oneLine = (text: string) => printable(text.replace(/\s+/g, " "));
@@ -37,14 +45,14 @@ function Preview({ of: { bodyType, before, text, after } }: { of: Match }) {
   );
 }
 
-function columnsOf(queue: string): Column<Match>[] {
+function columnsOf(queue: string, at: string): Column<Row>[] {
   return [
     {
       label: "Id",
       kind: "main",
-      cell: ({ id, state }) => (
+      cell: ({ id, state, broker }) => (
         <span class="inline">
-          <a href={href("message", { queue, id })}>
+          <a href={href("message", { queue, id, at: broker ?? at })}>
             <Name mono text={id} />
           </a>
           {state !== "pending" && <Badge>{words(state)}</Badge>}
@@ -58,7 +66,7 @@ function columnsOf(queue: string): Column<Match>[] {
   ];
 }
 
-function checkColumn(all: string[], ids: string[], set: (ids: string[]) => void): Column<Match> {
+function checkColumn(all: string[], ids: string[], set: (ids: string[]) => void): Column<Row> {
   return {
     label: "Select",
     kind: "check",
@@ -115,7 +123,29 @@ function scopeLabel({ ids, count: found, selector }: Scope): string {
 const isDeadLetter = ({ originalDestination, properties }: Message) =>
   !!originalDestination && properties.some(({ name }) => name === "dlqDeliveryFailureCause");
 
-export function Browser({ queue }: { queue: string }) {
+/** holderOf returns the broker that has all the ticked messages, so that no other is asked. */
+function holderOf(rows: Row[], ids: string[]): string | undefined {
+  const [first, ...others] = rows.filter(({ id }) => ids.includes(id)).map(({ broker }) => broker);
+  return first && others.every((broker) => broker === first) ? remote(first) : undefined;
+}
+
+type MessageList = { total: number; more: boolean; items: Placed<Message>[] } & Coverage;
+
+function usePage(params: QueryParams<"messages">, live: boolean): Result<MessageList> {
+  const all = showsAll.value;
+  const ofOne = useQuery("messages", all ? null : params, live ? 3000 : 0);
+  const ofAll = useQuery("all/messages", all ? params : null, live ? everyFanOut : 0);
+  return all ? ofAll : ofOne;
+}
+
+/** newGaps leaves out the brokers that the top of the page already names. */
+function newGaps(of: Coverage | undefined, named: Coverage): Coverage | undefined {
+  const isNamed = (name: string) => named.unanswered?.some(({ broker }) => broker === name);
+  const unanswered = of?.unanswered?.filter(({ broker }) => !isNamed(broker));
+  return unanswered?.length || of?.crossed ? { ...of, unanswered } : undefined;
+}
+
+export function Browser({ queue, coverage }: { queue: string; coverage: Coverage }) {
   const given = (name: string) => param(name) || undefined;
   const [selector, grep, group] = [given("selector"), given("grep"), given("group")];
   const filter = {
@@ -134,25 +164,33 @@ export function Browser({ queue }: { queue: string }) {
   const live = !selector && !offset && !searching && ids.length === 0;
   // During a search, the first messages still show whether the queue has dead letters.
   const params = searching ? { queue, limit } : { queue, selector, offset, limit };
-  const page = useQuery("messages", { ...params, bodyBytes: previewBytes }, live ? 3000 : 0);
+  const page = usePage({ ...params, bodyBytes: previewBytes }, live);
   const browsed = page.data?.items ?? [];
-  const search = useSearch(searching ? { ...filter, limit: listedMatches } : null);
+  const broker = view.value;
+  const search = useSearch(searching ? { ...filter, limit: listedMatches } : null, broker);
   const matches = search.data?.items ?? [];
   const found = search.state === "done" ? search.data : undefined;
   const rows = searching ? pageOf(matches).items : browsed.map(asMatch);
 
   // The actions on a search wait for its end, and spare the messages that have arrived since.
-  let scope: Scope | undefined = searching ? undefined : filter;
-  if (found) scope = { ...filter, maxSequence: found.maxSequence, count: found.matched };
-  if (ids.length > 0) scope = { ...filter, ids };
+  let scope: Scope | undefined = searching ? undefined : { ...filter, broker };
+  if (found) {
+    const { maxSequence, maxSequences, matched } = found;
+    scope = { ...filter, broker, maxSequence, maxSequences, count: matched };
+  }
+  if (ids.length > 0) scope = { ...filter, broker: holderOf(rows, ids) ?? broker, ids };
   const dead = isDeadLetterQueue(queue) || browsed.some(isDeadLetter);
   const retry = dead || browsed.some((item) => item.originalDestination);
 
-  const columns = columnsOf(queue);
+  const columns = withBroker<Match>(columnsOf(queue, broker));
   const all = rows.map(({ id }) => id);
   if (mayChange.value) columns.unshift(checkColumn(all, ids, setIds));
   const table = (
-    <Table rows={rows} columns={columns} rowKey={(row) => `${row.id} ${row.arrivedMs}`} />
+    <Table
+      rows={rows}
+      columns={columns}
+      rowKey={(row) => `${row.broker} ${row.id} ${row.arrivedMs}`}
+    />
   );
   const noMatch = <Empty icon="queue" title="No matching messages" />;
 
@@ -169,6 +207,7 @@ export function Browser({ queue }: { queue: string }) {
           </div>
         )}
       </div>
+      <Incomplete of={newGaps(searching ? found : page.data, coverage)} />
       {searching ? (
         <>
           <SearchProgress of={search} />

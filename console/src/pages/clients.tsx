@@ -1,8 +1,9 @@
 // Connections, with their consumers and producers.
 
 import { post } from "../api/client";
+import { type Placed, useList } from "../api/lists";
 import { overview } from "../api/live";
-import { useQuery } from "../api/query";
+import { useAskedBroker, useQuery } from "../api/query";
 import type { Connection, Consumer, Producer } from "../api/schema";
 import { bytes, duration, plural, rate } from "../format";
 import { go, href, param } from "../route";
@@ -23,11 +24,13 @@ import {
 import { ask } from "../ui/dialog";
 import { flowColumns } from "../ui/load";
 import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
+import { atLeast, Elsewhere, Incomplete, ViewSelect, withBroker } from "../ui/view";
+import { onBrokers, remote, showsAll, view } from "../view";
 
 type Owner = { destination: string } | { clientId: string };
 
 /** ownerColumn has the destination on a client's page, and the client on a destination's. */
-function ownerColumn(owner: Owner): Column<Consumer | Producer> {
+function ownerColumn(owner: Owner): Column<Placed<Consumer | Producer>> {
   if ("clientId" in owner) {
     return {
       label: "Destination",
@@ -40,7 +43,7 @@ function ownerColumn(owner: Owner): Column<Consumer | Producer> {
     kind: "main",
     cell: (row) => (
       <>
-        <ClientLink clientId={row.clientId} />
+        <ClientLink clientId={row.clientId} broker={row.broker} />
         <small>
           <Name text={[row.user, row.address].filter(Boolean).join(" at ")} />
         </small>
@@ -71,48 +74,56 @@ const consumerColumns: Column<Consumer>[] = [
   { label: "Acknowledged", kind: "number", cell: (row) => <Count n={row.acknowledged} /> },
 ];
 
+/** isOfAll reports whether a list covers all brokers. A client is connected to only one. */
+const isOfAll = (owner: Owner) => "destination" in owner && showsAll.value;
+
+const keyOf = ({ broker, id }: Placed<{ id: string }>) => `${broker} ${id}`;
+
 export function Consumers({ of }: { of: Owner }) {
   return (
-    <PagedTable<Consumer>
-      result={useQuery("consumers", { ...of, ...paging("consumers") })}
+    <PagedTable<Placed<Consumer>>
+      result={useList("consumers", { ...of, ...paging("consumers") }, isOfAll(of))}
       name="consumers"
-      rowKey={(row) => row.id}
-      columns={[ownerColumn(of), ...consumerColumns]}
+      rowKey={keyOf}
+      columns={withBroker<Consumer>([ownerColumn(of), ...consumerColumns], isOfAll(of))}
       empty={<Empty icon="plug" title="No consumers" />}
     />
   );
 }
 
+const producerColumns: Column<Producer>[] = [
+  { label: "Id", kind: "wide", cell: (row) => <Name mono text={row.id} /> },
+  {
+    label: "Window",
+    kind: "number",
+    cell: (row) => (row.windowBytes ? bytes(row.windowBytes) : none),
+  },
+];
+
 export function Producers({ of }: { of: Owner }) {
   return (
-    <PagedTable<Producer>
-      result={useQuery("producers", { ...of, ...paging("producers") })}
+    <PagedTable<Placed<Producer>>
+      result={useList("producers", { ...of, ...paging("producers") }, isOfAll(of))}
       name="producers"
-      rowKey={(row) => row.id}
-      columns={[
-        ownerColumn(of),
-        { label: "Id", kind: "wide", cell: (row) => <Name mono text={row.id} /> },
-        {
-          label: "Window",
-          kind: "number",
-          cell: (row) => (row.windowBytes ? bytes(row.windowBytes) : none),
-        },
-      ]}
+      rowKey={keyOf}
+      columns={withBroker<Producer>([ownerColumn(of), ...producerColumns], isOfAll(of))}
       empty={<Empty icon="plug" title="No producers" />}
     />
   );
 }
 
-function CloseButton({ connection }: { connection: Connection }) {
+function CloseButton({ connection }: { connection: Placed<Connection> }) {
+  const asked = useAskedBroker();
+  const broker = remote(connection.broker ?? asked);
   const name = connection.clientId || connection.id;
   const close = () =>
     ask({
-      title: `Close the connection of ${name}?`,
+      title: `Close the connection of ${name}${onBrokers(broker)}?`,
       body: <p>Its unacknowledged messages are redelivered. A failover client reconnects.</p>,
       confirm: "Close connection",
       danger: true,
       async run() {
-        await post("connections/close", { id: connection.id });
+        await post("connections/close", { id: connection.id }, broker);
         if (param("clientId")) go(href("connections"));
         return `Closed the connection of ${name}.`;
       },
@@ -141,7 +152,7 @@ const unlessDuplex = (column: Column<Connection>): Column<Connection> => ({
   cell: (row) => (row.peer && row.sent === 0 ? none : column.cell(row)),
 });
 
-const connectionColumns: Column<Connection>[] = [
+const connectionColumns: Column<Placed<Connection>>[] = [
   {
     label: "Client",
     kind: "main",
@@ -149,7 +160,7 @@ const connectionColumns: Column<Connection>[] = [
     cell: (row) => (
       <>
         <span class="inline">
-          <ClientLink clientId={row.clientId} />
+          <ClientLink clientId={row.clientId} broker={row.broker} />
           {row.peer && <Badge>bridge</Badge>}
           {row.watchers ? <Badge>{plural(row.watchers, "watcher")}</Badge> : null}
           {row.tls && <Badge tone="good">TLS</Badge>}
@@ -169,17 +180,21 @@ const connectionColumns: Column<Connection>[] = [
 ];
 
 export function ConnectionsPage() {
+  const result = useList("connections", { search: param("search"), ...order(), ...paging() });
   const counts = overview.value?.counts;
-  const about =
-    counts && `${plural(counts.consumers, "consumer")}, ${plural(counts.producers, "producer")}`;
+  const about = view.value
+    ? result.data && atLeast(result.data) + plural(result.data.total, "connection")
+    : counts && `${plural(counts.consumers, "consumer")}, ${plural(counts.producers, "producer")}`;
   return (
     <>
-      <PageHeader title="Connections" about={about} />
+      <PageHeader title="Connections" beside={<ViewSelect />} about={about} />
+      <Incomplete of={result.data} />
+      <Elsewhere noun="connection" count={(report) => report.connections} />
       <Card tools={<SearchField label="Search connections" />}>
         <PagedTable
-          result={useQuery("connections", { search: param("search"), ...order(), ...paging() })}
-          rowKey={(row) => row.id}
-          columns={connectionColumns}
+          result={result}
+          rowKey={keyOf}
+          columns={withBroker<Connection>(connectionColumns)}
           empty={<Empty icon="plug" title="No client is connected" />}
         />
       </Card>
@@ -188,11 +203,13 @@ export function ConnectionsPage() {
 }
 
 function ConnectionDetails({ of }: { of: Connection }) {
+  const broker = useAskedBroker();
   return (
     <>
       <Card>
         <Facts
           of={{
+            Broker: broker,
             "Connection id": of.id,
             User: of.user,
             Address: of.address,

@@ -1,7 +1,7 @@
 // Messages that are in no queue: those of a topic, a durable subscription or the scheduler.
 
 import { useState } from "preact/hooks";
-import { refresh, useQuery } from "../api/query";
+import { refresh, useAskedBroker, useQuery } from "../api/query";
 import type { Body, Message } from "../api/schema";
 import { trafficBodyBytes, useTraffic } from "../api/traffic";
 import { bytes, clock, count, dateTime, plural, sentence, textOf } from "../format";
@@ -86,6 +86,8 @@ interface Backlog {
   address?: string;
   online: boolean;
   peer?: string;
+  /** at is the broker that has the subscriber, or "" for the opened broker. */
+  at: string;
   messages: number;
   unacknowledged: number;
 }
@@ -94,10 +96,10 @@ const backlogColumns: Column<Backlog>[] = [
   {
     label: "Subscriber",
     kind: "main",
-    cell: ({ clientId, name, address }) => (
+    cell: ({ clientId, name, address, at }) => (
       <>
         {name ? (
-          <a href={href("subscription", { clientId, name })}>
+          <a href={href("subscription", { clientId, name, at })}>
             <Name text={name} />
           </a>
         ) : (
@@ -126,6 +128,7 @@ const backlogColumns: Column<Backlog>[] = [
 
 /** Backlogs lists the subscribers that are furthest behind. */
 function Backlogs({ topic }: { topic: string }) {
+  const at = useAskedBroker();
   const largest = { destination: topic, limit: listedSubscribers };
   const durables = useQuery("durables", { ...largest, sort: "size", descending: true });
   const consumers = useQuery("consumers", { ...largest, backlogs: true });
@@ -138,6 +141,7 @@ function Backlogs({ topic }: { topic: string }) {
       address: s.consumer,
       online: isOnline(s),
       peer: s.peer,
+      at,
       messages: s.size,
       unacknowledged: s.inFlight,
     })),
@@ -146,6 +150,7 @@ function Backlogs({ topic }: { topic: string }) {
       clientId: c.clientId,
       address: c.address,
       online: true,
+      at,
       messages: c.pending + c.unacknowledged,
       unacknowledged: c.unacknowledged,
     })),

@@ -1,19 +1,24 @@
 // The page of one queue or topic.
 
+import { useState } from "preact/hooks";
 import { DestinationActions } from "../actions/destinations";
-import { hasBridges } from "../api/live";
-import { useQuery } from "../api/query";
-import type { DestinationDetail as Destination } from "../api/schema";
+import type { Coverage } from "../api/coverage";
+import { type Destination, useDestination } from "../api/lists";
+import { brokerName, hasBridges } from "../api/live";
+import { AskedBroker, useAskedBroker } from "../api/query";
 import { bytes, compact, count, isTopic, physicalName, plural, rate } from "../format";
 import { href, param, setParams } from "../route";
-import { Card, Empty, Loaded, PageHeader, Stat } from "../ui/basics";
+import { Card, Empty, Loaded, loading, PageHeader, Stat } from "../ui/basics";
 import { HistoryOf } from "../ui/history";
 import { oldest } from "../ui/load";
 import { BriefDiagnosis, Diagnosis, type Findings, ReasonCounts, useFindings } from "../ui/reasons";
 import { Choice } from "../ui/table";
+import { BrokerSelect, Incomplete, MessagesElsewhere, ViewSelect } from "../ui/view";
+import { remote } from "../view";
 import { Browser } from "./browser";
 import { Consumers, Producers } from "./clients";
 import { TopicMessages } from "./contents";
+import { largestFirst, PartlyPaused, PartsTab } from "./parts";
 import { SettingsTab } from "./settings";
 
 function Figures({ of: d }: { of: Destination }) {
@@ -39,7 +44,9 @@ function Figures({ of: d }: { of: Destination }) {
         {compact(d.dequeued)} dequeued{d.expired > 0 && `, ${compact(d.expired)} expired`}
       </Stat>
       <Stat label="Consumers" value={count(d.consumers)}>
-        and {plural(d.networkConsumers, "bridge")}
+        {d.parts
+          ? `on ${plural(d.parts.filter(({ consumers }) => consumers > 0).length, "broker")}`
+          : `and ${plural(d.networkConsumers, "bridge")}`}
       </Stat>
       <Stat label="Producers" value={count(d.producers)} tone={d.parkedSends ? "warn" : undefined}>
         {plural(d.parkedSends, "blocked send")}
@@ -55,7 +62,7 @@ function ConsumersTab({ of: d }: { of: Destination }) {
   return (
     <Card>
       <Consumers of={{ destination: d.name }} />
-      {d.networkConsumers > 0 && (
+      {d.networkConsumers > 0 && !d.parts && (
         <p class="footnote">
           Consumers on other brokers are on the{" "}
           <a href={href("", { queue: d.name })}>network map</a>.
@@ -65,13 +72,15 @@ function ConsumersTab({ of: d }: { of: Destination }) {
   );
 }
 
-function ReasonsTab({ of: d, findings }: { of: Destination; findings: Findings }) {
+function ReasonsTab({ findings }: { findings: Findings }) {
+  const counts = findings.here?.destination.reasons;
+  if (!counts) return loading;
   return (
     <>
       <Diagnosis of={findings} />
       <Card title="Refused and discarded">
-        {d.reasons.length > 0 ? (
-          <ReasonCounts counts={d.reasons} />
+        {counts.length > 0 ? (
+          <ReasonCounts counts={counts} />
         ) : (
           <Empty icon="check" title="Nothing was refused or discarded" />
         )}
@@ -83,9 +92,25 @@ function ReasonsTab({ of: d, findings }: { of: Destination; findings: Findings }
 const peersOf = ({ here }: Findings) =>
   here?.departures.flatMap(({ how, to }) => (how === "forwarded" && to ? [to] : []));
 
+/** These tabs describe a single broker, even if the page shows all brokers. */
+const isOfOneBroker = (tab: string, d: Destination) =>
+  ["reasons", "history", "settings"].includes(tab) || (tab === "messages" && isTopic(d.name));
+
+/** useFocus returns the broker of such tabs. At first it is the one with the most messages. */
+function useFocus({ parts }: Destination): string {
+  const asked = useAskedBroker();
+  const [first] = useState(() => {
+    const ranked = largestFirst(parts ?? []);
+    const own = ranked.find(({ broker }) => broker === brokerName.value);
+    return (own && own.backlog === ranked[0]?.backlog ? own : ranked[0])?.broker;
+  });
+  return parts ? remote(param("of") || first) : asked;
+}
+
 /** Tabs keeps everything but the main reason for waiting away from above the messages. */
-function Tabs({ of: d }: { of: Destination }) {
-  const findings = useFindings(d.name);
+function Tabs({ of: d, coverage }: { of: Destination; coverage: Coverage }) {
+  const focus = useFocus(d);
+  const findings = useFindings(d.name, focus, !!d.parts && !!d.attention);
   const tabs: [string, string][] = [
     ["messages", "Messages"],
     ["consumers", "Consumers"],
@@ -94,54 +119,84 @@ function Tabs({ of: d }: { of: Destination }) {
     ["history", "History"],
     ["settings", "Settings"],
   ];
-  const tab = param("tab") || tabs[0]?.[0];
+  if (d.parts) tabs.splice(1, 0, ["brokers", "Brokers"]);
+  const [tab] = tabs.find(([value]) => value === param("tab")) ?? ["messages"];
   return (
     <>
-      {tab !== "reasons" && (
+      {tab !== "reasons" && !d.partlyPaused && (
         <BriefDiagnosis of={findings} onMore={() => setParams({ tab: "reasons" })} />
       )}
       <div class="tabs">
         <Choice label="Details" name="tab" options={tabs} />
+        {d.parts && isOfOneBroker(tab, d) && (
+          <span class="inline muted">
+            This tab shows only
+            <BrokerSelect
+              label="Broker of this tab"
+              value={focus || brokerName.value}
+              names={d.parts.map(({ broker }) => broker)}
+              onChange={(of) => setParams({ of })}
+            />
+          </span>
+        )}
       </div>
-      {tab === "messages" && isTopic(d.name) && <TopicMessages topic={d.name} />}
       {tab === "messages" && !isTopic(d.name) && (
         <Card>
-          <Browser queue={d.name} />
+          <Browser queue={d.name} coverage={coverage} />
         </Card>
       )}
+      {tab === "brokers" && <PartsTab of={d} />}
       {tab === "consumers" && <ConsumersTab of={d} />}
       {tab === "producers" && (
         <Card>
           <Producers of={{ destination: d.name }} />
         </Card>
       )}
-      {tab === "reasons" && <ReasonsTab of={d} findings={findings} />}
-      {tab === "history" && <HistoryOf destination={d.name} peers={peersOf(findings)} />}
-      {tab === "settings" && <SettingsTab name={d.name} />}
+      <AskedBroker.Provider key={focus} value={focus}>
+        {tab === "messages" && isTopic(d.name) && <TopicMessages topic={d.name} />}
+        {tab === "reasons" && <ReasonsTab findings={findings} />}
+        {tab === "history" && <HistoryOf destination={d.name} peers={peersOf(findings)} />}
+        {tab === "settings" && <SettingsTab name={d.name} />}
+      </AskedBroker.Provider>
     </>
   );
 }
 
+const notFound = (
+  <Card>
+    <Empty icon="search" title="None of the brokers that answered has this destination" />
+  </Card>
+);
+
 export function DestinationPage() {
   const name = param("name");
-  const result = useQuery("destination", { name }, 1000);
+  const result = useDestination(name);
+  const destination = result.data?.destination;
   const list = isTopic(name) ? "Topics" : "Queues";
   return (
     <>
       <PageHeader
         title={physicalName(name)}
+        beside={<ViewSelect />}
         parent={{ label: list, href: href(list.toLowerCase()) }}
         about={hasBridges.value && <a href={href("", { queue: name })}>Show on the network map</a>}
       >
-        {result.data && <DestinationActions destination={result.data} />}
+        {destination && <DestinationActions destination={destination} />}
       </PageHeader>
+      <Incomplete of={result.data} />
+      {!isTopic(name) && <MessagesElsewhere queue={name} />}
       <Loaded result={result}>
-        {(destination) => (
-          <>
-            <Figures of={destination} />
-            <Tabs of={destination} />
-          </>
-        )}
+        {(coverage) =>
+          destination ? (
+            <>
+              <PartlyPaused of={destination} />
+              <Figures of={destination} />
+              <Tabs of={destination} coverage={coverage} />
+            </>
+          ) : (
+            notFound
+          )
+        }
       </Loaded>
       {/* A destination that has been deleted still has its history. */}
       {result.error?.status === 404 && <HistoryOf destination={name} />}

@@ -1,17 +1,20 @@
 // The lists of queues and of topics.
 
 import { askToCreate } from "../actions/destinations";
+import { type Coverage, isPartial, listOfNames } from "../api/coverage";
+import { type Destination, type DestinationList, useDestinationList } from "../api/lists";
 import { overview } from "../api/live";
-import { useQuery } from "../api/query";
-import type { DestinationDetail as Destination } from "../api/schema";
 import { asking, useVerdicts } from "../api/verdicts";
 import { plural } from "../format";
 import { destinationHref, param, setParams } from "../route";
-import { Action, Badge, Card, Count, Empty, Name, PageHeader } from "../ui/basics";
+import { Action, Badge, Card, Count, Empty, Name, none, PageHeader } from "../ui/basics";
 import { AttentionBadge } from "../ui/findings";
 import { loadColumns } from "../ui/load";
 import { ReasonCode } from "../ui/reasons";
 import { Choice, type Column, order, PagedTable, paging, SearchField } from "../ui/table";
+import { atLeast, Elsewhere, Incomplete, ViewSelect } from "../ui/view";
+import { showsAll, view } from "../view";
+import { largestFirst } from "./parts";
 
 type Figure = {
   [K in keyof Destination]-?: Destination[K] extends number ? K : never;
@@ -36,11 +39,12 @@ const nameColumn: Column<Destination> = {
   sort: "name",
   cell: (row) => (
     <span class="inline">
-      <a href={destinationHref(row.name)}>
+      <a href={destinationHref(row.name, param("at"))}>
         <Name text={row.physicalName} />
       </a>
       {row.kind.startsWith("temp") && <Badge>temporary</Badge>}
       {row.paused && !row.waits.includes("PAUSED") && <ReasonCode code="PAUSED" />}
+      {row.partlyPaused && <Badge tone="warn">partly paused</Badge>}
       {row.waits[0] === asking ? (
         <Badge>{asking}</Badge>
       ) : (
@@ -49,6 +53,39 @@ const nameColumn: Column<Destination> = {
     </span>
   ),
 };
+
+/** holdersColumn names the broker that has the most messages, and counts the others with some. */
+const holdersColumn: Column<Destination> = {
+  label: "Where",
+  kind: "time",
+  cell: ({ parts = [] }) => {
+    const holders = largestFirst(parts).filter(({ backlog }) => backlog > 0);
+    const [first, ...others] = holders;
+    if (!first) return none;
+    return (
+      <span title={listOfNames(holders.map(({ broker, backlog }) => `${broker}: ${backlog}`))}>
+        <Name text={first.broker} />
+        {others.length > 0 && <span class="muted"> +{others.length}</span>}
+      </span>
+    );
+  },
+};
+
+/** In the sums of all brokers, a message counts at each hop, and bridges lead to each other. */
+const ofOneBroker = new Set(["Bridges", "Enqueued"]);
+
+function inView(columns: Column<Destination>[]): Column<Destination>[] {
+  if (!showsAll.value) return columns;
+  return columns.filter(({ label }) => !ofOneBroker.has(label)).toSpliced(2, 0, holdersColumn);
+}
+
+/** summaryOf describes a list of all brokers or of another broker, after its search and filter. */
+function summaryOf(list: DestinationList | undefined, noun: "queue" | "topic"): string {
+  if (!list) return "";
+  const hasMessages = noun === "queue" && list.messages !== undefined;
+  const messages = hasMessages ? `, ${plural(list.messages ?? 0, "message")}` : "";
+  return atLeast(list) + plural(list.total, noun) + messages;
+}
 
 const clientColumns = [
   figure("Consumers", "consumers"),
@@ -73,11 +110,22 @@ const topicColumns: Column<Destination>[] = [
   ...clientColumns,
 ];
 
-const isUnconsumed = (row: Destination) => !!row.attention && row.consumers === 0;
+/** needsVerdict reports whether the brokers' own reason for a row may not be the real cause. */
+function needsVerdict(
+  { attention, consumers, parts, waits }: Destination,
+  list: Coverage,
+): boolean {
+  if (!attention) return false;
+  if (!parts) return consumers === 0;
+  // If all brokers have answered and none has a consumer, then that is the cause.
+  return waits[0] === "NO_CONSUMER" && (consumers > 0 || isPartial(list));
+}
+
+const holderOf = ({ parts }: Destination) => parts && largestFirst(parts)[0]?.broker;
 
 /** useDestinations puts the network's cause first among the reasons of a row. */
 function useDestinations(kind: string) {
-  const result = useQuery("destinations", {
+  const result = useDestinationList({
     kind: [kind, `temp-${kind}`],
     search: param("search"),
     filter: param("filter"),
@@ -85,10 +133,11 @@ function useDestinations(kind: string) {
     ...order(),
     ...paging(),
   });
-  const verdictOn = useVerdicts(!!result.data?.items.some(isUnconsumed));
+  const isUnclear = (row: Destination) => needsVerdict(row, result.data ?? {});
+  const verdictOn = useVerdicts(!!result.data?.items.some(isUnclear));
   if (!result.data) return result;
   const items = result.data.items.map((row) => {
-    const verdict = isUnconsumed(row) ? verdictOn(row.name) : undefined;
+    const verdict = isUnclear(row) ? verdictOn(row.name, holderOf(row)) : undefined;
     const code = verdict === asking ? asking : verdict?.reason;
     return code ? { ...row, waits: [code, ...row.waits] } : row;
   });
@@ -96,7 +145,9 @@ function useDestinations(kind: string) {
 }
 
 export function QueuesPage() {
+  const result = useDestinations("queue");
   const counts = overview.value?.counts;
+  const own = counts && `${plural(counts.queues, "queue")}, ${plural(counts.messages, "message")}`;
   const tools = (
     <>
       <SearchField label="Search queues" />
@@ -116,16 +167,19 @@ export function QueuesPage() {
     <>
       <PageHeader
         title="Queues"
-        about={counts && `${plural(counts.queues, "queue")}, ${plural(counts.messages, "message")}`}
+        beside={<ViewSelect />}
+        about={view.value ? summaryOf(result.data, "queue") : own}
       >
         <Action icon="plus" onClick={() => askToCreate("queue")}>
           Create queue
         </Action>
       </PageHeader>
+      <Incomplete of={result.data} />
+      <Elsewhere noun="message" count={(report) => report.counts.messages} />
       <Card tools={tools}>
         <PagedTable
-          result={useDestinations("queue")}
-          columns={queueColumns}
+          result={result}
+          columns={inView(queueColumns)}
           rowKey={(row) => row.name}
           empty={
             <Empty icon="queue" title="No queues yet">
@@ -139,7 +193,8 @@ export function QueuesPage() {
 }
 
 export function TopicsPage() {
-  const counts = overview.value?.counts;
+  const result = useDestinations("topic");
+  const own = plural(overview.value?.counts.topics ?? 0, "topic");
   const tools = (
     <>
       <SearchField label="Search topics" />
@@ -155,15 +210,21 @@ export function TopicsPage() {
   );
   return (
     <>
-      <PageHeader title="Topics" about={counts && plural(counts.topics, "topic")}>
+      <PageHeader
+        title="Topics"
+        beside={<ViewSelect />}
+        about={view.value ? summaryOf(result.data, "topic") : own}
+      >
         <Action icon="plus" onClick={() => askToCreate("topic")}>
           Create topic
         </Action>
       </PageHeader>
+      <Incomplete of={result.data} />
+      <Elsewhere noun="topic" count={({ counts }) => counts.topics} />
       <Card tools={tools}>
         <PagedTable
-          result={useDestinations("topic")}
-          columns={topicColumns}
+          result={result}
+          columns={inView(topicColumns)}
           rowKey={(row) => row.name}
           empty={
             <Empty icon="topic" title="No topics yet">

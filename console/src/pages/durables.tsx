@@ -1,7 +1,7 @@
 // Durable subscribers.
 
 import { post } from "../api/client";
-import { useQuery } from "../api/query";
+import { type Placed, useList } from "../api/lists";
 import type { Subscription } from "../api/schema";
 import { duration, plural } from "../format";
 import { href, param } from "../route";
@@ -11,15 +11,18 @@ import { toneOf } from "../ui/findings";
 import { loadColumns } from "../ui/load";
 import { ReasonCode } from "../ui/reasons";
 import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
+import { Elsewhere, Incomplete, ViewSelect, withBroker } from "../ui/view";
+import { onBrokers, remote, view } from "../view";
 
-function askToDelete({ clientId, name, size }: Subscription) {
+function askToDelete({ clientId, name, size, broker: holder }: Placed<Subscription>) {
+  const broker = remote(holder ?? view.value);
   ask({
-    title: `Delete subscription ${name} of ${clientId}?`,
+    title: `Delete subscription ${name} of ${clientId}${onBrokers(broker)}?`,
     body: <p>This also deletes its {plural(size, "message")}, and cannot be undone.</p>,
     confirm: "Delete subscription",
     danger: true,
     async run() {
-      const { dropped, remark } = await post("durables/delete", { clientId, name });
+      const { dropped, remark } = await post("durables/delete", { clientId, name }, broker);
       return `Deleted ${name} with ${plural(dropped, "message")}. ${remark ?? ""}`;
     },
   });
@@ -37,14 +40,20 @@ function presence({ members = 0, remoteMembers = 0, sinceMs }: Subscription): st
   return remoteMembers > 0 ? `${here}, ${remoteMembers} on other brokers` : here;
 }
 
-const columns: Column<Subscription>[] = [
+const columns: Column<Placed<Subscription>>[] = [
   {
     label: "Subscription",
     kind: "main",
     sort: "name",
     cell: (row) => (
       <>
-        <a href={href("subscription", { clientId: row.clientId, name: row.name })}>
+        <a
+          href={href("subscription", {
+            clientId: row.clientId,
+            name: row.name,
+            at: row.broker ?? view.value,
+          })}
+        >
           <Name text={row.name} />
         </a>
         <small>
@@ -91,17 +100,21 @@ const columns: Column<Subscription>[] = [
 ];
 
 export function DurablesPage() {
+  const result = useList("durables", { search: param("search"), ...order(), ...paging() });
   return (
     <>
       <PageHeader
         title="Durable subscribers"
+        beside={<ViewSelect />}
         about="A durable subscription keeps a topic's messages while its subscriber is offline."
       />
+      <Incomplete of={result.data} />
+      <Elsewhere noun="subscription" count={({ counts }) => counts.durables} />
       <Card tools={<SearchField label="Search subscriptions" />}>
         <PagedTable
-          result={useQuery("durables", { search: param("search"), ...order(), ...paging() })}
-          rowKey={(row) => JSON.stringify([row.clientId, row.name])}
-          columns={columns}
+          result={result}
+          rowKey={(row) => JSON.stringify([row.broker, row.clientId, row.name])}
+          columns={withBroker<Subscription>(columns)}
           empty={<Empty icon="bookmark" title="No durable subscribers" />}
         />
       </Card>

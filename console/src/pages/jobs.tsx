@@ -1,22 +1,25 @@
 // Scheduled jobs.
 
 import { post } from "../api/client";
+import { type Placed, useList } from "../api/lists";
 import { overview } from "../api/live";
-import { useQuery } from "../api/query";
 import type { Job } from "../api/schema";
 import { dateTime, duration, plural, shortName } from "../format";
 import { href, param } from "../route";
 import { Action, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
 import { type Column, PagedTable, paging, SearchField } from "../ui/table";
+import { atLeast, Elsewhere, Incomplete, ViewSelect, withBroker } from "../ui/view";
+import { onBrokers, remote, showsAll, view } from "../view";
 
-function askToDelete({ id, destination }: Job) {
+function askToDelete({ id, destination, broker: holder }: Placed<Job>) {
+  const broker = remote(holder ?? view.value);
   ask({
-    title: `Delete this job for ${shortName(destination)}?`,
+    title: `Delete this job for ${shortName(destination)}${onBrokers(broker)}?`,
     body: <p>Its message will not be delivered. This cannot be undone.</p>,
     confirm: "Delete job",
     danger: true,
-    run: () => post("jobs/delete", { id }).then(() => "Deleted the job."),
+    run: () => post("jobs/delete", { id }, broker).then(() => "Deleted the job."),
   });
 }
 
@@ -36,7 +39,7 @@ function Due({ dueMs }: { dueMs: number }) {
   );
 }
 
-const columns: Column<Job>[] = [
+const columns: Column<Placed<Job>>[] = [
   {
     label: "Destination",
     kind: "main",
@@ -44,7 +47,7 @@ const columns: Column<Job>[] = [
       <>
         <DestinationLink name={row.destination} />
         <small>
-          <a href={href("job", { id: row.id })}>
+          <a href={href("job", { id: row.id, at: row.broker ?? view.value })}>
             <Name mono text={row.id} />
           </a>
         </small>
@@ -66,15 +69,21 @@ const columns: Column<Job>[] = [
 ];
 
 export function JobsPage() {
-  const scheduled = overview.value?.counts.scheduled ?? 0;
+  const result = useList("jobs", { search: param("search"), ...paging() }, showsAll.value, 5000);
+  // A list has only the first jobs of a broker that has very many, so its total may be too low.
+  const about = view.value
+    ? result.data && `${atLeast(result.data)}${plural(result.data.total, "job")} listed`
+    : plural(overview.value?.counts.scheduled ?? 0, "scheduled message");
   return (
     <>
-      <PageHeader title="Scheduled jobs" about={plural(scheduled, "scheduled message")} />
+      <PageHeader title="Scheduled jobs" beside={<ViewSelect />} about={about} />
+      <Incomplete of={result.data} />
+      <Elsewhere noun="scheduled message" count={({ counts }) => counts.scheduled} />
       <Card tools={<SearchField label="Search jobs" />}>
         <PagedTable
-          result={useQuery("jobs", { search: param("search"), ...paging() }, 5000)}
-          rowKey={(row) => row.id}
-          columns={columns}
+          result={result}
+          rowKey={(row) => `${row.broker} ${row.id}`}
+          columns={withBroker<Job>(columns)}
           empty={
             <Empty icon="clock" title="No scheduled jobs">
               With <code>schedulerSupport</code>, a message that has a delay, a period or a cron

@@ -3,7 +3,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { ExportLink, MessageActions } from "../actions/messages";
 import { brokerName } from "../api/live";
-import { useQuery } from "../api/query";
+import { useAskedBroker, useQuery } from "../api/query";
 import type { Body, Message, Property } from "../api/schema";
 import {
   bytes,
@@ -30,6 +30,7 @@ import {
 } from "../ui/basics";
 import { Causes } from "../ui/reasons";
 import { Table } from "../ui/table";
+import { onBrokers } from "../view";
 import { TraceSteps } from "./trace";
 
 export const bodyBytes = 256 << 10;
@@ -122,7 +123,8 @@ function Headers({ of: m, withId }: { of: Message; withId?: boolean }) {
 function Route({ message, queue }: { message: Message; queue: string }) {
   const params = isDeadLetterQueue(queue) ? null : { destination: queue, message: message.id };
   const explanation = useQuery("explain", params, 10_000).data;
-  const brokers = [...message.route.map((step) => step.name || step.id), brokerName.value];
+  const holder = useAskedBroker() || brokerName.value;
+  const brokers = [...message.route.map((step) => step.name || step.id), holder];
   return (
     <Card title="Route">
       <ol class="route">
@@ -174,19 +176,21 @@ export function MessageView({ message, limit, withId, children }: ViewProps) {
 export function MessagePage() {
   const [queue, id] = [param("queue"), param("id")];
   const result = useQuery("messages", { queue, id, limit: 1, bodyBytes }, 0);
-  const trace = useQuery("trace", { messageId: id }, 5000);
+  const trace = useQuery("trace", { messageId: id }, 5000, "");
   const message = result.data?.items[0];
+  const broker = useAskedBroker();
+  const scope = { queue, broker, ids: [id] };
   return (
     <>
       <PageHeader
-        title="Message"
+        title={`Message${onBrokers(broker)}`}
         about={<Name mono text={id} />}
         parent={{ label: shortName(queue), href: destinationHref(queue) }}
       >
-        {message && <ExportLink scope={{ queue, ids: [id] }} />}
+        {message && <ExportLink scope={scope} />}
         {message && (
           <MessageActions
-            scope={{ queue, ids: [id] }}
+            scope={scope}
             retry={!!message.originalDestination}
             after={(action) => action !== "copy" && go(destinationHref(queue))}
           />

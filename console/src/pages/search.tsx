@@ -2,12 +2,15 @@
 
 import { useState } from "preact/hooks";
 import { askToApply } from "../actions/messages";
-import type { DeadLetterGroup, SearchResult } from "../api/schema";
+import type { Found } from "../api/client";
+import { isPartial } from "../api/coverage";
+import type { DeadLetterGroup } from "../api/schema";
 import { type Search, useSearch } from "../api/search";
 import { count, dateTime, plural, sentence, shortName } from "../format";
 import { param, setParams } from "../route";
 import { Action, Button, DestinationLink, Name, none, Notice } from "../ui/basics";
 import { type Column, Table } from "../ui/table";
+import { view } from "../view";
 
 /** SearchProgress shows a search that is running, was stopped or has failed. */
 export function SearchProgress({ of: { state, data, error, stop } }: { of: Search }) {
@@ -33,10 +36,11 @@ export function SearchProgress({ of: { state, data, error, stop } }: { of: Searc
 }
 
 /** SearchSummary says what a finished search has found. */
-export function SearchSummary({ of }: { of: SearchResult }) {
+export function SearchSummary({ of }: { of: Found }) {
   return (
     <p class="footnote" role="status">
-      Found {count(of.matched)} of {plural(of.examined, "message")}.
+      Found {count(of.matched)} of {plural(of.examined, "message")}
+      {isPartial(of) && ", but the search is incomplete"}.
       {of.items.length < of.matched && ` The first ${count(of.items.length)} are listed.`}
       {of.unreadable > 0 &&
         ` Not searched: ${plural(of.unreadable, "message")} whose body is damaged or too large.`}
@@ -44,12 +48,18 @@ export function SearchSummary({ of }: { of: SearchResult }) {
   );
 }
 
-function groupColumns(queue: string, maxSequence: number): Column<DeadLetterGroup>[] {
+function groupColumns(
+  queue: string,
+  broker: string,
+  { maxSequence, maxSequences }: Found,
+): Column<DeadLetterGroup>[] {
   const retry = ({ id, origin, cause, count: n }: DeadLetterGroup) =>
     askToApply("retry", {
       queue,
       group: id,
+      broker,
       maxSequence,
+      maxSequences,
       count: n,
       about: `From ${shortName(origin)}: ${cause || "no cause"}`,
     });
@@ -88,7 +98,7 @@ export function DeadLetterGroups({ queue, total }: { queue: string; total: numbe
   const [wanted, setWanted] = useState(total <= groupedAtOnce);
   const [all, setAll] = useState(false);
   // A limit of 0 would be left out of the request.
-  const search = useSearch(wanted ? { queue, limit: 1 } : null);
+  const search = useSearch(wanted ? { queue, limit: 1 } : null, view.value);
   const result = search.state === "done" ? search.data : undefined;
   if (result?.groups.length === 0) return null;
   return (
@@ -102,7 +112,7 @@ export function DeadLetterGroups({ queue, total }: { queue: string; total: numbe
       {result && (
         <Table
           rows={all ? result.groups : result.groups.slice(0, firstGroups)}
-          columns={groupColumns(queue, result.maxSequence)}
+          columns={groupColumns(queue, view.value, result)}
           rowKey={(row) => row.id}
         />
       )}

@@ -7,6 +7,7 @@ import { duration, plural } from "../format";
 import { Action, Badge, Card, Count, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
 import { type Column, PagedTable, pageOf } from "../ui/table";
+import { onBrokers } from "../view";
 
 function askToDecide({ id, sends, acks }: Transaction, commit: boolean) {
   const verb = commit ? "Commit" : "Roll back";
@@ -65,7 +66,7 @@ export function TransactionsPage() {
     <>
       <PageHeader
         title="Prepared transactions"
-        about="These XA branches hold their messages until the transaction manager decides."
+        about={`These XA branches${onBrokers("")} hold their messages until the transaction manager decides.`}
       />
       <Card>
         <PagedTable

@@ -1,11 +1,13 @@
 // Who can log in to a broker. Only administrators see this page.
 
-import { useQuery } from "../api/query";
+import { brokerName, hasPeers } from "../api/live";
+import { useAskedBroker, useQuery } from "../api/query";
 import type { User, UserPage, UserSource } from "../api/schema";
 import { count, plural, sentence } from "../format";
 import { param, setParams } from "../route";
 import { Badge, Button, Card, Empty, Name, none, PageHeader } from "../ui/basics";
 import { type Column, PagedTable, paging, SearchField, Table } from "../ui/table";
+import { BrokerSelect, useBrokerNames } from "../ui/view";
 
 const useOf = (row: User | UserSource) => (row.for === "http" ? "Console and API" : "Clients");
 
@@ -86,6 +88,14 @@ export function UsersPage() {
   const group = param("group");
   const result = useQuery("users", { search: param("search"), group, ...paging() }, 10_000);
   const sources = result.data?.sources.map((source, i) => ({ ...source, key: String(i) }));
+  const brokers = (
+    <BrokerSelect
+      label="Broker"
+      value={useAskedBroker() || brokerName.value}
+      names={useBrokerNames()}
+      onChange={(at) => setParams({ at, offset: 0 })}
+    />
+  );
   const tools = (
     <>
       <SearchField label="Search users and groups" />
@@ -100,6 +110,7 @@ export function UsersPage() {
     <>
       <PageHeader
         title="Users"
+        beside={hasPeers.value && brokers}
         about="Who can log in. To change a user, edit the broker's files."
       />
       {sources && (

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { brokerName, mayChange } from "../api/live";
-import type { Result } from "../api/query";
+import { type Result, useAskedBroker } from "../api/query";
 import { count, printable, rate, sentence, shortName } from "../format";
 import { destinationHref, href } from "../route";
 import { Icon, type IconName } from "./icon";
@@ -41,10 +41,11 @@ export function DestinationLink({ name }: { name: string }) {
   return /[,*]|(^|[./])>$/.test(name) ? text : <a href={destinationHref(name)}>{text}</a>;
 }
 
-export function ClientLink({ clientId }: { clientId: string }) {
+export function ClientLink({ clientId, broker }: { clientId: string; broker?: string }) {
+  const asked = useAskedBroker();
   if (!clientId) return none;
   return (
-    <a href={href("connection", { clientId })}>
+    <a href={href("connection", { clientId, at: broker ?? asked })}>
       <Name text={clientId} />
     </a>
   );

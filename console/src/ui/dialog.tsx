@@ -4,9 +4,11 @@ import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { asApiError } from "../api/client";
+import { PartlyDone } from "../api/coverage";
 import { refresh } from "../api/query";
 import { printable, sentence } from "../format";
 import { Button, Notice, type Tone } from "./basics";
+import { Gaps } from "./view";
 
 /** Job is the running action of a dialog. */
 export interface Job {
@@ -43,12 +45,42 @@ function toast(tone: Tone, text: string) {
   setTimeout(() => (toasts.value = toasts.value.filter((t) => t.id !== id)), toastMs);
 }
 
-/** act runs an action that needs no confirmation. */
-export function act(action: Promise<unknown>, report: string) {
+/** partlyDone has a dialog, because a toast that fades could leave the operator unaware. */
+const partlyDone = signal<PartlyDone>();
+
+/** act runs an action that needs no confirmation. The report is the line about its success. */
+export function act<Result>(action: Promise<Result>, report: string | ((of: Result) => string)) {
   action
-    .then(() => toast("good", report))
-    .catch((cause) => toast("bad", sentence(asApiError(cause).message)))
+    .then((result) => toast("good", typeof report === "string" ? report : report(result)))
+    .catch((cause) => {
+      if (cause instanceof PartlyDone) partlyDone.value = cause;
+      else toast("bad", sentence(asApiError(cause).message));
+    })
     .finally(refresh);
+}
+
+/** PartlyDoneDialog offers no second attempt, because that would copy some messages twice. */
+function PartlyDoneDialog({ of }: { of: PartlyDone }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog
+      ref={dialog}
+      aria-labelledby="partly-title"
+      onClose={() => (partlyDone.value = undefined)}
+    >
+      <form>
+        <h2 id="partly-title">The action is incomplete</h2>
+        <p>{printable(of.message)}</p>
+        <Notice tone="warn">
+          <Gaps of={of.gaps} />
+        </Notice>
+        <footer>
+          <Button onClick={() => dialog.current?.close()}>Close</Button>
+        </footer>
+      </form>
+    </dialog>
+  );
 }
 
 const dismiss = () => (question.value = undefined);
@@ -74,8 +106,14 @@ function Dialog({ title, body, confirm, danger, run }: Question) {
       toast("good", report);
       dialog.current?.close();
     } catch (cause) {
-      if (stop.signal.aborted) toast("warn", "Stopped. What was already done is not undone.");
-      else setError(sentence(asApiError(cause).message));
+      if (cause instanceof PartlyDone) {
+        dialog.current?.close();
+        partlyDone.value = cause;
+      } else if (stop.signal.aborted) {
+        toast("warn", "Stopped. What was already done is not undone.");
+      } else {
+        setError(sentence(asApiError(cause).message));
+      }
     }
     setRunning(undefined);
     setProgress(undefined);
@@ -121,6 +159,7 @@ export function Overlays() {
   return (
     <>
       {question.value && <Dialog {...question.value} />}
+      {partlyDone.value && <PartlyDoneDialog of={partlyDone.value} />}
       <div class="toasts" aria-live="polite">
         {toasts.value.map(({ id, tone, text }) => (
           <Notice key={id} tone={tone}>

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ConnectorSwitch } from "../actions/connectors";
-import { resume } from "../actions/destinations";
+import { setPaused } from "../actions/destinations";
 import { askToApply } from "../actions/messages";
 import { brokerName, overview } from "../api/live";
 import type { Attention, Finding } from "../api/schema";
@@ -62,9 +62,11 @@ const usersOfLimit: Record<string, ComponentChildren> = {
 function Fix({ of: finding }: { of: Finding }) {
   const { part, subject, reason, limit } = finding;
   const queue = destinationOf(finding);
-  if (queue && reason === "PAUSED") return <Action onClick={() => resume(queue)}>Resume</Action>;
+  if (queue && reason === "PAUSED") {
+    return <Action onClick={() => setPaused(queue, false, "")}>Resume</Action>;
+  }
   if (queue && isDeadLetterQueue(queue) && !limit) {
-    return <Action onClick={() => askToApply("retry", { queue })}>Retry</Action>;
+    return <Action onClick={() => askToApply("retry", { queue, broker: "" })}>Retry</Action>;
   }
   if (part === "bridge") {
     const stopped = overview.value?.status.bridges.find(

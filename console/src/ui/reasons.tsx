@@ -223,8 +223,9 @@ export interface Findings {
   isAsking: boolean;
 }
 
-export function useFindings(name: string): Findings {
-  const here = useQuery("explain", { destination: name }, 3000).data;
+/** useFindings asks one broker, and also the network if messages are held up anywhere. */
+export function useFindings(name: string, broker: string, needsAttention: boolean): Findings {
+  const here = useQuery("explain", { destination: name }, 3000, broker).data;
   const stuck = here !== undefined && hasObstacle(here);
   const empty = here !== undefined && here.rows.length === 0;
   // The messages for a consumer that gets none may wait on another broker.
@@ -232,8 +233,8 @@ export function useFindings(name: string): Findings {
     empty &&
     here.destination.consumers > 0 &&
     !here.departures.some(({ how, lastAgoMs }) => how === "consumed" && lastAgoMs < overdueMs);
-  const asked = stuck || starved;
-  const { data, error } = useQuery("locate", asked ? { destination: name } : null, 5000);
+  const asked = stuck || starved || needsAttention;
+  const { data, error } = useQuery("locate", asked ? { destination: name } : null, 5000, "");
   const isAsking = stuck && hasBridges.value && !data && !error;
   return { name, here, cause: asked ? data?.cause : undefined, isAsking };
 }
