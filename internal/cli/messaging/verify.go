@@ -152,6 +152,9 @@ func (c *Verify) start(ctx context.Context, view *verifyView) (*verify.Run, erro
 	if refused, is := errors.AsType[*client.BrokerError](err); is {
 		err = fmt.Errorf("%w%s", err, loginHint(refused, c.User, strings.Contains(urls, "ssl:")))
 	}
+	if hint := c.variablesHint(urls); err != nil && hint != "" {
+		err = fmt.Errorf("%w%s; for two linked clusters, use the script admin/link-HUB.sh", err, hint)
+	}
 	return run, err
 }
 

@@ -129,7 +129,8 @@ func unknownUsers(b *config.Broker) (out []Finding) {
 				Text: fmt.Sprintf("network connector %s: userName %q cannot log in to its own broker (%s)",
 					n.Name, n.UserName, err),
 				Consequence: "its bridges have none of the rights that the authorizationPlugin grants",
-				Fix:         "give it the userName and password of a user of the simpleAuthenticationPlugin"})
+				Fix: "give it the userName and password of a user of the simpleAuthenticationPlugin; if the" +
+					" peer needs another login, put that into remoteUserName and remotePassword"})
 		}
 	}
 	return out

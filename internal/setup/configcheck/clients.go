@@ -44,7 +44,7 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 			}
 		}
 	}
-	if len(roaming) > 1 {
+	if len(roaming) > 1 && !isGroup(n) {
 		r.caution(ClientsStay, n.Pos,
 			"this broker lacks roamingClients, but several of its peers have it",
 			"a client that moves to or from it does not get what one broker would give",
@@ -101,6 +101,10 @@ func clientLogins(n *topology.Node) map[string]string {
 	return logins
 }
 
+// isGroup reports whether a broker is a replicated group. Its clients fail over between its
+// members, so they have no reason to move to one of its peers.
+func isGroup(n *topology.Node) bool { return n.Persistence.Replication != nil }
+
 // hasRoamingPeer reports whether a broker and one of its peers both have roamingClients.
 func hasRoamingPeer(n *topology.Node) bool {
 	return slices.ContainsFunc(slices.Concat(n.Out, n.In), func(b *topology.Bridge) bool {
@@ -114,7 +118,10 @@ func (r *Report) checkRoaming(n *topology.Node) {
 	hasUnknownPeer := slices.ContainsFunc(r.network.Unresolved, func(u topology.Unresolved) bool {
 		return u.Owner == n
 	})
-	if len(bridges) > 0 && !hasRoamingPeer(n) && !hasUnknownPeer {
+	hasPlainPeer := slices.ContainsFunc(bridges, func(b *topology.Bridge) bool {
+		return (b.From != n && !isGroup(b.From)) || (b.To != n && !isGroup(b.To))
+	})
+	if hasPlainPeer && !hasRoamingPeer(n) && !hasUnknownPeer {
 		r.add(Risk, ClientsStay, n.Pos,
 			"this broker has roamingClients, but none of its peers has",
 			"its client ids and durable subscriptions stay apart from those of the other brokers",

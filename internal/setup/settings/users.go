@@ -85,5 +85,9 @@ func LocalUser(n *config.Network, users *security.Simple) *message.Principal {
 			return err == nil
 		}}
 	}
+	if err != nil && n.UserName != "" { // the user may well have the permission that is refused
+		p.NoGroups = "give the networkConnector a userName and password that its own broker accepts," +
+			" and put a different login for the peer into remoteUserName and remotePassword"
+	}
 	return &p
 }
