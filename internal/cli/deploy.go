@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/base/terminal"
@@ -24,7 +28,18 @@ type deployCommand struct {
 	Restart bool          `help:"Restart each broker, even if no change needs that."`
 	NoStart bool          `help:"Leave stopped brokers stopped, as before a restore."`
 	Timeout time.Duration `default:"5m" help:"How long one host may take for a step, or to join."`
+
+	History   bool     `xor:"task" help:"List the deployments that the hosts keep."`
+	Rollback  bool     `xor:"task" help:"Return to the previous deployment, on the hosts and in DIR."`
+	To        *uint32  `placeholder:"NUMBER" help:"With --rollback, return to this deployment."`
+	Fetch     bool     `xor:"task" help:"Merge the changes on the hosts into DIR. No host changes."`
+	From      nameList `xor:"task" placeholder:"HOST,..." help:"Rebuild a lost DIR from these hosts."`
+	Overwrite bool     `help:"Discard the changes on the hosts that DIR has not seen."`
+	Author    string   `placeholder:"NAME" help:"The author in the record. Default: USER@MACHINE."`
 }
+
+// maxAuthorBytes is what a broker accepts in the record of its deployment.
+const maxAuthorBytes = 100
 
 // Run makes the hosts of a cluster run the files of its directory.
 func (c *deployCommand) Run(ctx context.Context, s *command.Streams) error {
@@ -39,8 +54,15 @@ func (c *deployCommand) Run(ctx context.Context, s *command.Streams) error {
 }
 
 func (c *deployCommand) run(ctx context.Context, s *command.Streams) error {
-	if c.Timeout <= 0 {
-		return command.UsageError("--timeout must be greater than 0")
+	err := c.checkFlags()
+	if err != nil {
+		return err
+	}
+	o := deploy.Options{Package: c.Package, DryRun: c.DryRun, Restart: c.Restart, NoStart: c.NoStart,
+		Overwrite: c.Overwrite, Timeout: c.Timeout, Author: cmp.Or(c.Author, defaultAuthor()),
+		Dir: shellQuote(c.Dir)}
+	if len(c.From) > 0 {
+		return c.rebuild(ctx, s, o)
 	}
 	existing, err := cluster.Open(c.Dir)
 	if err != nil {
@@ -50,9 +72,12 @@ func (c *deployCommand) run(ctx context.Context, s *command.Streams) error {
 		return command.UsageError("brokers on loopback addresses run from their folders; use hopwire" +
 			" init --update " + shellQuote(c.Dir))
 	}
-	hosts, err := c.selected(existing)
+	o.Hosts, err = c.selected(existing)
 	if err != nil {
 		return err
+	}
+	if c.History {
+		return deploy.History(ctx, s.Out, existing, o)
 	}
 	result, err := existing.Update(time.Now())
 	if err != nil {
@@ -62,8 +87,67 @@ func (c *deployCommand) run(ctx context.Context, s *command.Streams) error {
 	if slices.Contains(result.Created, filepath.Join(shared, cluster.BrokerFile)) {
 		terminal.Fprintf(s.Out, "created %s: from now on, edit the shared files there\n", shared)
 	}
-	return deploy.Run(ctx, s.Out, existing, deploy.Options{Hosts: hosts, Package: c.Package,
-		DryRun: c.DryRun, Restart: c.Restart, NoStart: c.NoStart, Timeout: c.Timeout})
+	switch {
+	case c.Fetch:
+		return deploy.Fetch(ctx, s.Out, existing, o, cluster.Without(existing.Hosts, o.Hosts))
+	case c.Rollback && c.To != nil:
+		return deploy.Rollback(ctx, s.Out, existing, o, int64(*c.To))
+	case c.Rollback:
+		return deploy.Rollback(ctx, s.Out, existing, o, 0)
+	}
+	return deploy.Run(ctx, s.Out, existing, o)
+}
+
+func (c *deployCommand) checkFlags() error {
+	changesNoHost := c.History || c.Fetch || len(c.From) > 0
+	switch {
+	case c.Timeout <= 0:
+		return command.UsageError("--timeout must be greater than 0")
+	case c.To != nil && (!c.Rollback || *c.To == 0):
+		return command.UsageError("--to needs --rollback, and a number from hopwire deploy --history")
+	case changesNoHost && (c.Package != "" || c.Restart || c.NoStart || c.Overwrite):
+		return command.UsageError("--history, --fetch and --from change no host; leave out --package," +
+			" --restart, --no-start and --overwrite")
+	case len(c.From) > 0 && len(c.Only) > 0:
+		return command.UsageError("--from needs all hosts; leave out those that are down with --skip")
+	case len(c.Author) > maxAuthorBytes || terminal.Safe(c.Author) != c.Author:
+		return command.UsageError("--author takes one line of at most 100 bytes")
+	}
+	return nil
+}
+
+func defaultAuthor() string {
+	name := cmp.Or(os.Getenv("SUDO_USER"), os.Getenv("USER"), os.Getenv("USERNAME"))
+	if current, err := user.Current(); name == "" && err == nil {
+		name = current.Username
+	}
+	machine, _ := os.Hostname() // the user's name alone will do
+	author := strings.TrimSuffix(terminal.Safe(cmp.Or(name, "unknown")+"@"+machine), "@")
+	return strings.ToValidUTF8(author[:min(len(author), maxAuthorBytes)], "")
+}
+
+// rebuild is hopwire deploy --from.
+func (c *deployCommand) rebuild(ctx context.Context, s *command.Streams, o deploy.Options) error {
+	entries, err := os.ReadDir(c.Dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return command.FileError{Err: err}
+	}
+	if c.Dir == "" || len(entries) > 0 {
+		return command.UsageError("--from needs a new or empty directory; to complete a folder that" +
+			" exists, use --fetch")
+	}
+	o.Hosts, err = cluster.HostNames(c.From)
+	if err != nil {
+		return err
+	}
+	skipped, err := cluster.HostNames(c.Skip)
+	if err != nil {
+		return err
+	}
+	if o.Hosts = cluster.Without(o.Hosts, skipped); len(o.Hosts) == 0 {
+		return command.UsageError("--skip names all hosts of --from; leave at least one")
+	}
+	return deploy.Fetch(ctx, s.Out, &cluster.Cluster{Dir: c.Dir}, o, skipped)
 }
 
 // selected returns the hosts that --only and --skip leave.

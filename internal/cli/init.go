@@ -30,6 +30,9 @@ type initCommand struct {
 	Remove     nameList `xor:"task" placeholder:"HOST,..." help:"Remove hosts from the cluster."`
 	Renew      bool     `xor:"task" help:"Renew the certificates of the cluster in DIR."`
 	Update     bool     `xor:"task" help:"Copy the files of DIR/shared into the hosts' folders."`
+
+	Link         *string `xor:"task" placeholder:"HUB" help:"@initLink"`
+	NewAuthority bool    `xor:"task" help:"Replace the certificate authority, if its key is lost."`
 }
 
 // nameList is the names of a flag that can be repeated, and takes several between commas.
@@ -54,7 +57,8 @@ func (l *nameList) Decode(ctx *kong.DecodeContext) error {
 func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 	hasHosts := len(c.Hosts) > 0
 	hasSite := len(c.SecondSite) > 0
-	changes := len(c.Add) > 0 || len(c.Remove) > 0 || c.Renew || c.Update
+	changes := len(c.Add) > 0 || len(c.Remove) > 0 || c.Renew || c.Update || c.Link != nil ||
+		c.NewAuthority
 	var err error
 	switch {
 	case c.Dir == "":
@@ -79,6 +83,10 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 		err = c.addHosts(ctx, s.Out)
 	case len(c.Remove) > 0:
 		return c.removeHosts(ctx, s.Out)
+	case c.Link != nil:
+		err = c.linkClusters(s.Out)
+	case c.NewAuthority:
+		err = c.replaceAuthority(s.Out)
 	case c.Update:
 		err = c.updateFolders(s.Out)
 	case c.Renew:

@@ -19,7 +19,7 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		kind = cluster.Replicated
 	}
 	now := time.Now()
-	created, _, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, c.Balancer, now)
+	created, result, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, c.Balancer, now)
 	if err != nil {
 		return err
 	}
@@ -33,6 +33,10 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		applications)
 	terminal.Fprintf(out, "created %s: keep it private, because it has the authority's key\n",
 		filepath.Join(c.Dir, "admin"))
+	if list := filepath.Join(c.Dir, ".gitignore"); !slices.Contains(result.Created, list) {
+		terminal.Fprintf(out, "warning: %s exists, and was left as it is; before you commit, make it"+
+			" ignore the secrets, as that of a new directory does\n", list)
+	}
 	terminal.Fprintln(out)
 	printHowToStart(out, created)
 	if created.Entrance != "" {
@@ -119,6 +123,64 @@ func (c *initCommand) renewCertificates(out io.Writer) error {
 	printHowToDeploy(out, existing)
 	terminal.Fprintf(out, "The new certificates last until %s. Applications need no change.\n",
 		cluster.Expiry(now).Format(time.DateOnly))
+	return nil
+}
+
+// replaceAuthority is hopwire init --new-authority.
+func (c *initCommand) replaceAuthority(out io.Writer) error {
+	existing, err := cluster.Open(c.Dir)
+	if err != nil {
+		return err
+	}
+	result, err := existing.NewAuthority(time.Now())
+	if err != nil {
+		return err
+	}
+	printCreated(out, result)
+	printReplaced(out, result)
+	terminal.Fprintln(out, "The hosts keep their certificates, so applications go on working.")
+	printHowToDeploy(out, existing)
+	terminal.Fprintf(out, "BEFORE you renew a certificate or add a host, give all applications the"+
+		" new ca.pem or truststore.p12 from %s, and repeat hopwire init --link for each cluster that"+
+		" dials this one.\n", filepath.Join(c.Dir, "applications"))
+	return nil
+}
+
+// linkClusters is hopwire init --link.
+func (c *initCommand) linkClusters(out io.Writer) error {
+	spoke, err := cluster.Open(c.Dir)
+	if err != nil {
+		return err
+	}
+	hub, err := cluster.Open(*c.Link)
+	if err != nil {
+		return err
+	}
+	link, err := spoke.Link(hub, time.Now())
+	if err != nil {
+		return err
+	}
+	for _, result := range []cluster.Result{link.Spoke, link.Hub} {
+		printCreated(out, result)
+		printReplaced(out, result)
+	}
+	terminal.Fprintln(out)
+	if link.Renamed != "" {
+		terminal.Fprintf(out, "The name of %s was taken in that network, so its brokerName is now %s."+
+			" Its brokers will restart, and keep their messages.\n", c.Dir, link.Renamed)
+	}
+	if link.SharesClients {
+		terminal.Fprintln(out, "warning: both clusters have roamingClients, so they share their client"+
+			" ids and durable subscriptions; give both the same users, or remove that setting from one")
+	}
+	terminal.Fprintf(out, "%s dials port 61617 of %s, as the user %s. All queues and topics cross in"+
+		" both directions.\n", c.Dir, strings.Join(hub.Hosts, ", "), link.User)
+	printHowToDeploy(out, hub)
+	if !spoke.IsTrial() {
+		terminal.Fprintln(out, "  hopwire deploy", shellQuote(c.Dir))
+	}
+	terminal.Fprintln(out, "Then try both clusters together:")
+	terminal.Fprintf(out, "  . %s && hopwire verify\n", shellQuote(link.Script))
 	return nil
 }
 

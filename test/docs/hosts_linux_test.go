@@ -14,8 +14,8 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// hostNames are the machines of docs/start/production.md. Their addresses begin at 192.0.2.1.
-var hostNames = []string{"mq1", "mq2", "mq3", "mq4", "far1"}
+// hostNames are the machines of the manual. Their addresses begin at 192.0.2.1.
+var hostNames = []string{"mq1", "mq2", "mq3", "mq4", "far1", "w1", "w2", "w3", "shop1", "shop2"}
 
 // prepareSandbox gives the sandbox the names of the machines, a login for them, and a switch at
 // which the test has 192.0.2.100. All its changes are to private mounts.
@@ -64,7 +64,7 @@ exec /usr/sbin/sshd -D -e`
 // plugHost gives machine $1, whose first process is $2, the address 192.0.2.$3. A successor has the
 // same hardware address, so that no machine waits for its ARP cache.
 const plugHost = `echo $2 > /mnt/hosts/$1.pid
-ip link add $1 type veth peer name eth0 address 02:00:00:00:00:0$3 netns $2
+ip link add $1 type veth peer name eth0 address 02:00:00:00:00:$(printf %02x $3) netns $2
 ip link set $1 master switch up
 nsenter --net --target $2 sh -ec "ip link set lo up; ip link set eth0 up
   ip address add 192.0.2.$3/24 dev eth0"`

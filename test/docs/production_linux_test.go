@@ -19,7 +19,11 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// An operator follows docs/start/production.md in an empty directory.
+// operatorPages are the pages about a cluster. No two of their headings with commands are equal.
+var operatorPages = []string{"docs/start/production.md", "docs/operating/cluster.md",
+	"docs/operating/deploy.md", "docs/networks/linking.md"}
+
+// An operator follows the operatorPages in an empty directory.
 type operator struct {
 	reader
 	kind string // the flag of hopwire init
@@ -38,7 +42,10 @@ func newOperator(t *testing.T, kind string) (o *operator, entered bool) {
 		sandbox.Repeat(t, "")
 		return nil, false
 	}
-	o = &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/start/production.md")}, kind}
+	o = &operator{reader{t: t, dir: t.TempDir()}, kind}
+	for _, page := range operatorPages {
+		o.page += read(t, page)
+	}
 	prepareNetwork(t)
 	o.buildPackage("0.7.0", "/mnt/bin/hopwire")
 	for _, name := range hostNames[:3] {
@@ -75,7 +82,8 @@ func (o *operator) section(heading string) {
 			current = part("heading")
 		case current != heading:
 		case part("kind") == "sh":
-			o.output = o.shell(strings.ReplaceAll(part("text"), "--replicated", o.kind))
+			o.output = o.shell(strings.ReplaceAll(part("text"), "--replicated --hosts mq1",
+				o.kind+" --hosts mq1"))
 			commands += strings.Count(part("text"), "\n")
 		case part("kind") == "xml":
 			for line := range strings.Lines(part("text")) {
@@ -140,6 +148,9 @@ func followProduction(t *testing.T, kind string) {
 		o.runPrograms()
 	}
 	o.checkLogins()
+	if kind == "--replicated" {
+		o.linkSpokes()
+	}
 	o.prints(asApplication+"hopwire verify --duration 8s & hopwire deploy --restart prod; wait $!",
 		"3 restarted")
 

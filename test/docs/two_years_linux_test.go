@@ -40,9 +40,11 @@ func followTwoYears(t *testing.T, kind string) {
 	o.installByHand(version, old)
 	o.shell(o.at("mq1") + "hopwire send ledger from-the-first-day")
 	o.prints("hopwire deploy prod", "created prod/shared.*, 0 restarted")
+	o.prints("hopwire deploy prod", unchanged)
 	o.section("Upgrade")
 	o.prints(asAdmin+"hopwire status --json", `"version": "0.7.0`)
 	o.prints("hopwire deploy --package hopwire_0.7.0_amd64.deb prod", unchanged)
+	o.workAsATeam(version)
 
 	java := o.connectJava()
 	o.changeUsers()
@@ -105,7 +107,7 @@ func (o *operator) changeUsers() {
 		}
 		return o.at("mq3") + "hopwire send --user " + user + " --password " + password
 	}
-	o.section("Add a user, or change rights and limits")
+	o.section("Add a user, or change permissions and limits")
 	first := sendAs("shop")
 	o.await(first+" orders.new x", "^sent")
 	o.prints(first+" other x || true", "not authorized")
@@ -125,6 +127,7 @@ func (o *operator) renewWithoutOneHost() {
 	for range 2 { // the first dry run has changed nothing
 		o.prints("hopwire deploy --dry-run prod", "mq2: up to date\nmq3: install host.pem\n")
 	}
+	o.await(asAdmin+"hopwire explain", `mq3\S*(\n.*?)? runs deployment \d+, but mq[12]`)
 	o.section("Renew the certificates")
 	o.awaitCertificates(hostNames[:3]...)
 }
@@ -145,6 +148,7 @@ func (o *operator) useCompanyAuthority() {
 		"key usage")
 	o.prints("hopwire init "+o.kind+" --hosts mq1,mq2,mq3 other; ! hopwire deploy other",
 		"no host was changed.*another cluster")
+	o.prints("! hopwire deploy --fetch other", "nothing was fetched.*another cluster")
 }
 
 // awaitCertificates waits until hosts show the certificates of their folders. The handshake
@@ -191,21 +195,22 @@ func (o *operator) surviveBadRestarts() {
 	o.prints("! hopwire deploy prod", "no host was changed.*port 22, which is in use")
 	o.edit(":22", ":5671")
 
-	breaksOneHost := func(why string) {
-		o.prints("! hopwire deploy prod", why)
-		o.shell("! hopwire deploy prod")
-		o.prints("hopwire deploy --dry-run prod | grep -c '^mq.: install'", "^2\n")
-	}
-	o.edit(`value="8161"`, `value="80"`) // the service's user may not open it
-	breaksOneHost("without its console")
-	o.edit(`value="80"`, `value="8161"`)
-	o.prints("hopwire deploy prod", "deployed: 1 host changed")
-	o.shell("echo HOPWIRE_HTTP=127.0.0.1:80 > prod/shared/environment")
-	breaksOneHost("hopwire.service failed")
-	o.shell(": > prod/shared/environment; hopwire deploy prod")
+	o.edit(":5671", ":443")
+	o.prints("! hopwire deploy prod", "no host was changed.*may not open port 443")
+	o.edit(":443", ":5671")
 
+	o.shell("echo HOPWIRE_HTTP=127.0.0.1:80 > prod/shared/environment")
+	o.prints("! hopwire deploy prod", "hopwire.service failed.*the previous files are back on mq.,")
+	o.prints("hopwire deploy --dry-run prod | grep -c '^mq.: install environment; restart'", "^3\n")
+	o.shell("rm prod/*/environment prod/*/conf/environment")
+
+	// The command is killed while it has the hosts, between the new files of mq4 and their restart.
 	o.edit("512 mb", "400 mb")
-	o.shell("ssh mq4 sudo touch /run/interrupt; ! hopwire deploy prod")
+	o.prints(`ssh mq4 sudo touch /run/interrupt
+		hopwire deploy --author first prod > killed.log 2>&1 &
+		until ssh mq4 test -f /run/halted; do kill -0 $!; sleep 0.2; done
+		! hopwire deploy --timeout 3s prod
+		kill -KILL $!; ssh mq4 sudo rm /run/halted`, "still locked by the deployment that first began")
 	o.prints("hopwire deploy prod", "mq4: restart for an earlier change.*mq4: joined")
 	o.prints(asAdmin+"hopwire status --json", `"memoryLimitBytes": 419430400`)
 }

@@ -64,7 +64,8 @@ func openAuthority(dir string, now time.Time) (*authority, error) {
 	keys, err := keystore.Open(keystore.Files{KeyStore: filepath.Join(dir, CAFile),
 		KeyFile: filepath.Join(dir, keyFile)})
 	if err != nil {
-		return nil, fmt.Errorf("the certificate authority is needed: %w", err)
+		return nil, fmt.Errorf("the certificate authority is needed: %w; if its key is lost, run hopwire"+
+			" init --new-authority", err)
 	}
 	pair := keys.Credentials().Certificates[0]
 	certificate, err := x509.ParseCertificate(pair.Certificate[0])

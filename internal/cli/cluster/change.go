@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/config/spring"
@@ -21,7 +22,8 @@ func Create(dir string, kind Kind, hosts, secondSite, aliases, balancers []strin
 	if err != nil {
 		return nil, Result{}, err
 	}
-	c := &Cluster{Dir: dir, Kind: kind, name: brokerName(filepath.Base(absolute))}
+	c := &Cluster{Dir: dir, Kind: kind, name: brokerName(filepath.Base(absolute)),
+		RefusesUnseen: true}
 	if err := c.addHosts(hosts); err != nil {
 		return nil, Result{}, err
 	}
@@ -48,6 +50,9 @@ func Create(dir string, kind Kind, hosts, secondSite, aliases, balancers []strin
 	files, err := c.newFiles(now)
 	if err != nil {
 		return nil, Result{}, err
+	}
+	if list := ignoreList(); !c.has(list.path) { // dir may be the root of a repository
+		files = append(files, list)
 	}
 	result, err := write(dir, now, files, nil)
 	return c, result, err
@@ -163,7 +168,7 @@ func (c *Cluster) commonFiles() (files []file, err error) {
 		return nil, err
 	}
 	for _, entry := range entries {
-		if isHostsOwn(entry.Name()) {
+		if IsHostsOwn(entry.Name()) {
 			continue
 		}
 		path := filepath.Join(conf, entry.Name())
@@ -206,6 +211,37 @@ func (c *Cluster) Renew(aliases []string, now time.Time) (Result, error) {
 		updated = append(updated, key)
 	}
 	return write(c.Dir, now, nil, updated)
+}
+
+// NewAuthority replaces the certificate authority, and adds its certificate to those that the
+// brokers and the applications trust. The hosts keep their certificates until Renew.
+func (c *Cluster) NewAuthority(now time.Time) (Result, error) {
+	_, err := c.Update(now) // a directory of 0.5.0 has no shared folder yet
+	if err != nil {
+		return Result{}, err
+	}
+	ca, err := newAuthority(c.name, now)
+	if err != nil {
+		return Result{}, err
+	}
+	key, err := keyPEM(ca.key)
+	if err != nil {
+		return Result{}, err
+	}
+	updated := []file{secretFile(keyFile, key), publicFile(CAFile, ca.certificatePEM())}
+	for _, path := range []string{SharedPath(TrustFile), applicationsCAFile} {
+		trusted, err := c.read(path)
+		if err != nil {
+			return Result{}, err
+		}
+		text := strings.TrimSpace(string(trusted.data)) + "\n" + ca.certificatePEM()
+		updated = append(updated, publicFile(path, text))
+	}
+	result, err := write(c.Dir, now, nil, updated)
+	if err == nil {
+		_, err = c.Update(now)
+	}
+	return result, err
 }
 
 // Expiry returns when a certificate that is issued now expires.

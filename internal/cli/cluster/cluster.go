@@ -39,19 +39,24 @@ const (
 const (
 	adminFolder        = "admin"
 	applicationsFolder = "applications"
+	replacedFolder     = "replaced" // in adminFolder
 	// SharedFolder has the files that are the same on all hosts, for the operator to edit.
 	SharedFolder = "shared"
 )
 
 // The files of the admin folder, as paths in a cluster's directory.
 const (
-	recordFile = adminFolder + "/cluster.properties"
+	// RecordFile has the kind of the cluster, and its hosts.
+	RecordFile = adminFolder + "/cluster.properties"
 	keyFile    = adminFolder + "/ca.key"
 	// CAFile has the authority's certificate.
 	CAFile = adminFolder + "/ca.pem"
 	// ConsolePasswordFile has the password of ConsoleUser.
 	ConsolePasswordFile = adminFolder + "/console-password"
 )
+
+// RefusesUnseenKey is the key of Cluster.RefusesUnseen in RecordFile.
+const RefusesUnseenKey = "refuseUnseenChanges"
 
 // ConsoleUser may change the brokers through their HTTP ports.
 const ConsoleUser = "admin"
@@ -87,6 +92,9 @@ type Cluster struct {
 	RelayClients bool
 	// Entrance is the alias that applications get in place of the hosts, or "".
 	Entrance string
+	// RefusesUnseen means that hopwire deploy overwrites no change which this directory has not seen.
+	// The directories of Hopwire 0.6.0 and earlier were written without it.
+	RefusesUnseen bool
 
 	name string // the brokerName of a replicated group
 	// balancers are the addresses that send the PROXY protocol. Only Create knows them: afterwards
@@ -96,7 +104,7 @@ type Cluster struct {
 
 // Open reads the description that Create has left in dir.
 func Open(dir string) (*Cluster, error) {
-	path := filepath.Join(dir, recordFile)
+	path := filepath.Join(dir, RecordFile)
 	data, err := spring.ReadRegularFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, inputErrorf("%s does not exist; name the directory that hopwire init --hosts"+
@@ -105,6 +113,12 @@ func Open(dir string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Parse(dir, data)
+}
+
+// Parse is Open with a given content of RecordFile.
+func Parse(dir string, data []byte) (*Cluster, error) {
+	path := filepath.Join(dir, RecordFile)
 	text, err := spring.Text(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -129,6 +143,7 @@ func Open(dir string) (*Cluster, error) {
 		c.SecondSite = append(c.SecondSite, host)
 	}
 	c.RelayClients = strings.EqualFold(strings.TrimSpace(values["relayClients"]), "true")
+	c.RefusesUnseen = strings.EqualFold(strings.TrimSpace(values[RefusesUnseenKey]), "true")
 	c.Entrance = strings.TrimSpace(values["entrance"])
 	if c.Entrance != "" && !slices.Contains(c.Aliases, c.Entrance) {
 		return nil, inputErrorf("%s: entrance is %.40q, which no certificate would name; write one of"+
@@ -142,13 +157,16 @@ func (c *Cluster) record() file {
 	text := fmt.Sprintf("# What hopwire init and hopwire deploy know about this cluster.\n"+
 		"kind=%s\nname=%s\nhosts=%s\naliases=%s\n",
 		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ","))
+	if c.RefusesUnseen {
+		text += RefusesUnseenKey + "=true\n"
+	}
 	if len(c.SecondSite) > 0 {
 		text += "secondSite=" + strings.Join(c.SecondSite, ",") + "\n"
 	}
 	if c.RelayClients {
 		text += "relayClients=true\nentrance=" + c.Entrance + "\n"
 	}
-	return publicFile(recordFile, text)
+	return publicFile(RecordFile, text)
 }
 
 // brokerName reduces a text to the characters that ActiveMQ keeps in a broker's name.
@@ -179,6 +197,18 @@ func canonical(text string) (string, error) {
 			" port, with letters, digits, dots and hyphens, and separate names by commas", text)
 	}
 	return name, nil
+}
+
+// HostNames returns the names that a user has given, in the spelling that the files use.
+func HostNames(texts []string) (names []string, err error) {
+	for _, text := range texts {
+		name, err := canonical(text)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, name)
+	}
+	return names, nil
 }
 
 // Host returns the entry of c.Hosts that a user means by name.

@@ -1,5 +1,5 @@
-// Package cluster writes the folders of hopwire init --hosts, and later adds and removes hosts and
-// renews their certificates. It opens no connection.
+// Package cluster writes the folders of hopwire init --hosts, and later adds and removes hosts,
+// renews their certificates, and links two clusters. It opens no connection.
 //
 //	DIR/shared        what all hosts have in common, which Update copies into their folders
 //	DIR/HOST/conf     what one host needs. Only host.properties and host.pem differ between hosts
@@ -7,5 +7,5 @@
 //	DIR/admin         the certificate authority's key, the list of hosts, the console's password
 //
 // No file is lost: one that gets a new content is first saved below DIR/admin/replaced.
-// docs/start/production.md is the guide.
+// docs/start/production.md and docs/operating/cluster.md are the guides.
 package cluster

@@ -139,7 +139,7 @@ func (w *writer) save(name string, data []byte, mode os.FileMode) (path string, 
 // savedPath returns where the earlier content of a file belongs.
 func (w *writer) savedPath(name string) (string, error) {
 	if w.Saved == "" {
-		parent := filepath.Join(w.dir, adminFolder, "replaced")
+		parent := filepath.Join(w.dir, adminFolder, replacedFolder)
 		if err := w.makeDir(parent); err != nil {
 			return "", err
 		}

@@ -94,7 +94,7 @@ func (c *Cluster) copiesOf(common []file) (copies []file, err error) {
 	}
 	for _, f := range common {
 		source := filepath.Join(c.Dir, SharedFolder, f.path)
-		if isHostsOwn(f.path) {
+		if IsHostsOwn(f.path) {
 			return nil, inputErrorf("%s cannot be shared; move it to its host's folder", source)
 		}
 		for _, host := range c.Hosts {
@@ -141,10 +141,10 @@ func (c *Cluster) agreedFiles() (common []file, err error) {
 	return common, nil
 }
 
-// isHostsOwn reports whether a file is written for each host. That includes a copy such as
+// IsHostsOwn reports whether a file is written for each host. That includes a copy such as
 // host.pem.bak, which has that host's key.
-func isHostsOwn(name string) bool {
-	return slices.ContainsFunc([]string{HostKeyFile, HostFile, membersFile, httpPeersFile},
+func IsHostsOwn(name string) bool {
+	return slices.ContainsFunc([]string{HostKeyFile, HostFile, membersFile, HTTPPeersFile},
 		func(own string) bool { return strings.HasPrefix(name, own) })
 }
 
@@ -178,16 +178,14 @@ func (c *Cluster) readFolder(folder string) (files []file, err error) {
 	if len(entries) > maxFiles {
 		return nil, inputErrorf("%s has %d files; it can have at most %d", dir, len(entries), maxFiles)
 	}
-	leftover := regexp.MustCompile(`^[.#]|(~|\.bak|\.orig)$`)
-	valid := regexp.MustCompile(`^\w[\w.-]*$`)
 	for _, entry := range entries {
 		name := entry.Name()
 		switch {
-		case leftover.MatchString(name):
+		case isLeftover(name):
 			continue
 		case entry.IsDir() && slices.Contains(c.Hosts, folder): // a host may be called "shared"
 			continue
-		case entry.IsDir() || !valid.MatchString(name):
+		case entry.IsDir() || !IsFileName(name):
 			return nil, inputErrorf("%s has %q; keep only files there, with letters, digits, dots,"+
 				" hyphens and underscores in their names", dir, name)
 		}
@@ -198,6 +196,15 @@ func (c *Cluster) readFolder(folder string) (files []file, err error) {
 		files = append(files, file{name, f.data, f.mode})
 	}
 	return files, nil
+}
+
+func isLeftover(name string) bool {
+	return regexp.MustCompile(`^[.#]|(~|\.bak|\.orig)$`).MatchString(name)
+}
+
+// IsFileName reports whether a file of that name can be in a host's folder.
+func IsFileName(name string) bool {
+	return regexp.MustCompile(`^\w[\w.-]*$`).MatchString(name) && !isLeftover(name)
 }
 
 // read returns a file of the cluster's directory.

@@ -23,7 +23,7 @@ const (
 	credentialsFile  = "credentials.properties"
 	HostFile         = "host.properties"
 	membersFile      = "members.properties"
-	httpPeersFile    = "http-peers.txt"
+	HTTPPeersFile    = "http-peers.txt"
 )
 
 // Files of the applications' folder, as paths in a cluster's directory.
@@ -115,7 +115,7 @@ func (c *Cluster) httpPeerLists(hosts, removed []string) (files []file) {
 		return nil
 	}
 	for _, host := range hosts {
-		path := confPath(host, httpPeersFile)
+		path := confPath(host, HTTPPeersFile)
 		lines := []string{"# With --all-brokers and in the console, this broker passes an operator's" +
 			" login to these addresses only."}
 		if old, err := c.read(path); err == nil {

@@ -54,6 +54,14 @@ func ShareAuthority(a, b []byte) bool {
 		func(c *x509.Certificate) bool { return slices.ContainsFunc(others, c.Equal) })
 }
 
+// Authorities returns the names of the certificates in a PEM file.
+func Authorities(trusted []byte) (names []string) {
+	for _, certificate := range certificatesIn(trusted) {
+		names = append(names, certificate.Subject.CommonName)
+	}
+	return names
+}
+
 // changedTrustStore returns a new trust store for the applications if theirs does not have the
 // certificates of their ca.pem. It leaves alone one that was moved away or has another password.
 func (c *Cluster) changedTrustStore() []file {

@@ -37,6 +37,8 @@ var flagHelp = map[string]string{
 		" The applications of a new replicated group get the first.",
 	"initBalancer": "The addresses or ranges from which load balancers connect. The clients' ports" +
 		" then require the PROXY protocol from there.",
+	"initLink": "The directory of another cluster, which the cluster in DIR then dials. Both" +
+		" directories are edited.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",
 
@@ -320,20 +322,29 @@ console. docs/start/production.md is the guide.
     hopwire init --second-site b1,b2,b3 prod             likewise, for hosts that do not vote
     hopwire init --remove mq2 prod                       likewise
     hopwire init --renew prod                            new certificates for the hosts
+    hopwire init --link prod shop                        a bridge from the cluster shop to prod
 
 hopwire deploy installs the result. A file that is updated or removed is first saved below
 DIR/admin/replaced.`,
 	"deploy": `Copies DIR/shared into the hosts' folders, checks them, shows what differs on each host,
 and installs that in /etc/hopwire. It starts stopped brokers. Where a change needs a restart, it
-takes one host at a time, waits until that has joined, and stops at the first problem. It does not
-restart a voter that its group needs for a majority, and never changes the group's members.
+takes one host at a time, and waits until that host has joined and serves all its ports. A host that
+fails gets its previous files back, and the command stops. It does not restart a voter that its
+group needs for a majority, and never changes the group's members.
+
+Each deployment has a number, and the hosts keep the last ten. If the hosts have a change that DIR
+has not seen, the command refuses to overwrite it. A DIR of Hopwire 0.6.0 gets a warning instead.
 
     hopwire deploy --dry-run prod
     hopwire deploy --skip mq2 prod                         while mq2 is down
-    hopwire deploy --package hopwire_0.7.0_amd64.deb prod  install or upgrade
+    hopwire deploy --package hopwire_0.7.0_amd64.deb prod  install, upgrade or downgrade
+    hopwire deploy --history prod                          who has deployed what, and when
+    hopwire deploy --rollback prod                         return to the previous deployment
+    hopwire deploy --fetch prod                            take over a colleague's change
+    hopwire deploy --from mq1 prod                         rebuild a lost directory
 
 "ssh HOST" must log in with a key, as root or as a user who may use sudo without a password. A
-second run changes nothing, and an interrupted run can be repeated. docs/start/production.md is the
+second run changes nothing, and an interrupted run can be repeated. docs/operating/deploy.md is the
 guide.`,
 	"map": `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
 brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see

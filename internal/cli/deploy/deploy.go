@@ -5,102 +5,196 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"hopwire/internal/base/plural"
-	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/cluster"
-	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
 
 // Options select the hosts, and what happens to them.
 type Options struct {
-	Hosts   []string      // some of the cluster's, at least one
-	Package string        // the path of a package to install, or ""
-	DryRun  bool          // only print the steps
-	Restart bool          // restart every running broker
-	NoStart bool          // do not start a stopped broker
-	Timeout time.Duration // for each use of ssh, and each wait
+	Hosts     []string      // some of the cluster's, at least one
+	Package   string        // the path of a package to install, or ""
+	DryRun    bool          // only print the steps
+	Restart   bool          // restart every running broker
+	NoStart   bool          // do not start a stopped broker
+	Overwrite bool          // replace the changes on the hosts that the folder has not seen
+	Timeout   time.Duration // for each use of ssh, and each wait
+	Author    string        // for the record, such as "ann@laptop"
+	Dir       string        // the cluster's directory, quoted for the commands that are advised
 }
-
-const (
-	pollInterval = 500 * time.Millisecond
-	// quietWait is how long a wait lasts before its reason is printed.
-	quietWait = 10 * time.Second
-	// majorityWait outlasts an election. A voter that is missing for longer needs the operator.
-	majorityWait = 15 * time.Second
-)
 
 // deployment is one run.
 type deployment struct {
 	Options
 	out     io.Writer
+	begun   time.Time
+	token   string // with which this run has locked the hosts
 	cluster *cluster.Cluster
-	pack    *packageFile // nil without Options.Package
-	hosts   []*host
+	memory  *memory
+	// contents has the files that were read anywhere, by digest.
+	contents map[string][]byte
+	pack     *packageFile // nil without Options.Package
+	offered  string       // the name and version of pack
+	hosts    []*host
+
+	record *record // of the deployment that this run makes or completes
+	found  *record // for the files of hosts that had no record; nil if none is needed
+	// isRollback means that the files come from the hosts' records, and not from the folder.
+	isRollback bool
+}
+
+func newDeployment(out io.Writer, c *cluster.Cluster, o Options) (d *deployment, err error) {
+	d = &deployment{Options: o, out: out, begun: time.Now(), cluster: c,
+		contents: map[string][]byte{}}
+	if o.Package != "" {
+		d.pack, err = readPackage(o.Package)
+	}
+	if err == nil {
+		d.memory, err = readMemory(c.Dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.know(slices.Collect(maps.Values(d.memory.Contents))...)
+	return d, nil
 }
 
 // Run makes hosts run the files of their folders, and stops at the first problem.
 func Run(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options) error {
-	d := &deployment{Options: o, out: out, cluster: c}
-	err := d.prepare(ctx)
+	return withHosts(ctx, out, c, o, func(d *deployment) error {
+		err := d.readFolder(ctx)
+		if err == nil {
+			err = d.refuseUnseen(ctx)
+		}
+		if err == nil {
+			err = d.planHosts(ctx)
+		}
+		if err == nil {
+			err = d.chooseRecord()
+		}
+		if err != nil {
+			return err
+		}
+		return d.carryOut(ctx)
+	})
+}
+
+// withHosts calls f while the hosts are locked, after it has asked them what they have. A dry run
+// locks nothing.
+func withHosts(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options,
+	f func(*deployment) error) error {
+	d, err := newDeployment(out, c, o)
 	if err != nil {
 		return err
 	}
-	changing := 0
-	for _, h := range d.hosts {
-		terminal.Fprintf(out, "%s: %s\n", h.name, h.describe())
-		if h.hasSteps() {
-			changing++
+	if !o.DryRun {
+		unlock, err := d.lockHosts(ctx)
+		defer unlock()
+		if err != nil {
+			return err
+		}
+		// The run that this one has waited for may have used the same folder.
+		d.memory, err = readMemory(c.Dir)
+		if err != nil {
+			return err
 		}
 	}
-	d.printWarnings()
-	if o.DryRun {
-		terminal.Fprintf(out, "dry run: %s would change\n", plural.Of(changing, "host"))
-		return nil
-	}
-	restarting := slices.DeleteFunc(slices.Clone(d.hosts), func(h *host) bool { return !h.restarts() })
-	err = d.changeWithoutRestart(ctx)
-	if err == nil {
-		err = d.restartEach(ctx, restarting)
-	}
+	err = d.surveyAll(ctx)
 	if err != nil {
 		return err
 	}
-	terminal.Fprintf(out, "deployed: %s changed, %d restarted\n", plural.Of(changing, "host"),
-		len(restarting))
+	for _, h := range d.hosts {
+		if !h.hasPackage && d.pack == nil {
+			return fmt.Errorf("%s does not have Hopwire's package; add --package FILE", h.name)
+		}
+	}
+	return f(d)
+}
+
+// readFolder reads the files that the hosts should have.
+func (d *deployment) readFolder(ctx context.Context) (err error) {
+	err = d.completeFolders(ctx)
+	if err != nil {
+		return err
+	}
+	for _, h := range d.hosts {
+		h.wanted, err = d.cluster.Files(h.name)
+		if err == nil {
+			err = d.refuseConflicts(h.name, h.wanted)
+		}
+		if err != nil {
+			return err
+		}
+		d.know(slices.Collect(maps.Values(h.wanted))...)
+	}
 	return nil
 }
 
-// prepare plans the steps of all hosts, and changes nothing.
-func (d *deployment) prepare(ctx context.Context) (err error) {
-	if d.Package != "" {
-		d.pack, err = readPackage(d.Package)
-	}
-	if err != nil {
-		return err
-	}
-	for _, name := range d.Hosts { // one at a time, because ssh may ask about a host's key
-		h, err := d.survey(ctx, name)
-		if err != nil {
-			return err
-		}
-		d.hosts = append(d.hosts, h)
-	}
-	err = d.check()
+// planHosts chooses the steps of all hosts, and changes nothing.
+func (d *deployment) planHosts(ctx context.Context) error {
+	isPartial, err := d.check()
 	if err != nil {
 		return err
 	}
 	for _, h := range d.hosts {
-		err := h.plan(d.cluster.ConfigFile(h.name), d.Options)
-		if err != nil {
+		err := d.readInstalled(ctx, h)
+		if err == nil {
+			err = h.plan(d.cluster.ConfigFile(h.name), d.Options)
+		}
+		if err = cmp.Or(h.outside.err, err); err != nil {
 			return err
 		}
 	}
+	for _, h := range d.hosts {
+		h.noteBefore(d.hosts)
+		h.before.seen = d.memory.Hosts[h.name]
+	}
+	return d.checkOnHosts(ctx, isPartial)
+}
+
+// carryOut prints the plan, and follows it unless this is a dry run.
+func (d *deployment) carryOut(ctx context.Context) error {
+	changing := 0
+	restarting := 0
+	for _, h := range d.hosts {
+		if h.hasSteps() {
+			changing++
+		}
+		if h.restarts() {
+			restarting++
+		}
+	}
+	var clients clientCounts
+	if changing > 0 {
+		clients = d.countClients(ctx)
+	}
+	terminal.Fprintf(d.out, "deployment %d\n", d.record.Number)
+	for _, change := range d.changes(clients.byUser) {
+		terminal.Fprintf(d.out, "  %s\n", change)
+	}
+	for _, h := range d.hosts {
+		terminal.Fprintf(d.out, "%s: %s\n", h.name, h.describe())
+	}
+	d.printWarnings()
+	if d.DryRun {
+		terminal.Fprintf(d.out, "dry run: %s would change\n", plural.Of(changing, "host"))
+		return nil
+	}
+	err := d.rollOut(ctx)
+	if err != nil {
+		return err
+	}
+	if restarting > 0 {
+		d.awaitClients(ctx, clients)
+	}
+	terminal.Fprintf(d.out, "deployed: %s changed, %d restarted\n", plural.Of(changing, "host"),
+		restarting)
 	return nil
 }
 
@@ -109,6 +203,15 @@ func (d *deployment) printWarnings() {
 	if len(skipped) > 0 {
 		terminal.Fprintf(d.out, "left out: %s; repeat the command for all hosts when you can\n",
 			strings.Join(skipped, ", "))
+	}
+	for _, h := range d.hosts {
+		for _, flaw := range h.before.flaws {
+			terminal.Fprintf(d.out, "warning: the broker on %s already %s\n", h.name, flaw)
+		}
+		if p := d.record.Package; d.pack == nil && p != "" && !h.runs(d.record) && h.oldPackage != p {
+			terminal.Fprintf(d.out, "warning: deployment %d came with %s, which %s lacks; add --package\n",
+				d.record.Number, p, h.name)
+		}
 	}
 	view := d.mastersView()
 	if view == nil {
@@ -139,145 +242,4 @@ func (d *deployment) mastersView() (view *manage.Group) {
 		view = cmp.Or(h.mastersView(), view) // the last host was asked last
 	}
 	return view
-}
-
-// changeWithoutRestart takes the steps of the hosts that need no restart.
-func (d *deployment) changeWithoutRestart(ctx context.Context) error {
-	hosts := slices.DeleteFunc(slices.Clone(d.hosts), (*host).restarts)
-	if d.mastersView() == nil { // a new group needs all its voters
-		return d.changeTogether(ctx, hosts)
-	}
-	// Several hosts that cannot reach the master could elect another, as a lost site does after a
-	// recovery. So each must join before the next one starts.
-	stopped := slices.DeleteFunc(slices.Clone(hosts), (*host).isRunning)
-	running := slices.DeleteFunc(hosts, func(h *host) bool { return !h.isRunning() })
-	err := d.changeTogether(ctx, running)
-	for i := 0; err == nil && i < len(stopped); i++ {
-		err = d.changeTogether(ctx, stopped[i:i+1])
-	}
-	return err
-}
-
-// changeTogether takes the steps of some hosts, and then waits until all have joined.
-func (d *deployment) changeTogether(ctx context.Context, hosts []*host) error {
-	for _, h := range hosts {
-		if !h.hasSteps() {
-			continue
-		}
-		err := d.apply(ctx, h)
-		if err != nil {
-			return err
-		}
-		terminal.Fprintf(d.out, "%s: done\n", h.name)
-	}
-	// This includes unchanged hosts, or each repetition of a bad change would break one more.
-	for _, h := range hosts {
-		if !h.isRunning() && d.NoStart {
-			continue
-		}
-		err := d.awaitJoined(ctx, h)
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (d *deployment) restartEach(ctx context.Context, hosts []*host) error {
-	slices.SortStableFunc(hosts, func(a, b *host) int {
-		return cmp.Compare(a.restartRank(d.hosts), b.restartRank(d.hosts))
-	})
-	for _, h := range hosts {
-		err := d.awaitSpare(ctx, h)
-		if err != nil {
-			return err
-		}
-		terminal.Fprintf(d.out, "%s: restarting\n", h.name)
-		err = d.apply(ctx, h)
-		if err == nil {
-			err = d.awaitJoined(ctx, h)
-		}
-		if err != nil {
-			return fmt.Errorf("%w; no further host was changed", err)
-		}
-		terminal.Fprintf(d.out, "%s: joined\n", h.name)
-	}
-	return nil
-}
-
-func (d *deployment) awaitJoined(ctx context.Context, h *host) error {
-	pid := h.pid
-	begun := time.Now()
-	isExplained := false
-	for {
-		why := h.notJoined(d.hosts)
-		switch {
-		case !h.isRunning() || h.pid != pid:
-			return fmt.Errorf("the broker on %s has exited; see ssh %s sudo journalctl -u hopwire",
-				h.name, h.name)
-		case why == "" && h.lacksConsole():
-			return fmt.Errorf("the broker on %s runs without its console and metrics; see ssh %s sudo"+
-				" journalctl -u hopwire, and add --restart once that is corrected", h.name, h.name)
-		case why == "":
-			return nil
-		case time.Since(begun) > d.Timeout:
-			return message.Errorf(message.Unavailable, "%s has not joined within %s: %s; see ssh %s sudo"+
-				" hopwire health, or leave the host out with --skip", h.name, d.Timeout, why, h.name)
-		case time.Since(begun) > quietWait && !isExplained:
-			terminal.Fprintf(d.out, "%s: waiting for it to join: %s\n", h.name, why)
-			isExplained = true
-		}
-		err := rungroup.Sleep(ctx, pollInterval)
-		if err == nil {
-			err = d.refresh(ctx, h)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// awaitSpare waits until a group has a majority without a host. The master's view includes the
-// hosts that are left out.
-func (d *deployment) awaitSpare(ctx context.Context, h *host) error {
-	if h.address() == "" {
-		return nil
-	}
-	begun := time.Now()
-	for {
-		err := d.refreshAll(ctx)
-		why := d.whyNeeded(h)
-		if err != nil || why == "" {
-			return err
-		}
-		if time.Since(begun) > min(majorityWait, d.Timeout) {
-			return message.Errorf(message.Unavailable, "%s was not changed or restarted: %s; see hopwire"+
-				" members, or accept an outage and stop its broker first", h.name, why)
-		}
-		err = rungroup.Sleep(ctx, pollInterval)
-		if err != nil {
-			return err
-		}
-	}
-}
-
-func (d *deployment) refreshAll(ctx context.Context) error {
-	for _, h := range d.hosts {
-		err := d.refresh(ctx, h)
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// whyNeeded prefers the view of the host's own master, because after a recovery there can be two.
-func (d *deployment) whyNeeded(h *host) string {
-	var unready []string
-	for _, other := range d.hosts {
-		if other.notJoined(d.hosts) != "" {
-			unready = append(unready, other.address())
-		}
-	}
-	return whyNeeded(cmp.Or(h.mastersView(), d.mastersView()), h.address(), unready)
 }

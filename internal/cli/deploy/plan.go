@@ -1,88 +1,35 @@
 package deploy
 
 import (
-	"bytes"
 	"fmt"
-	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/server/deployed"
 )
-
-// options read a configuration as the service would, with f in place of the directory of file.
-// They note the names that are read.
-func (f files) options(file string, read map[string]bool) config.Options {
-	dir, _ := filepath.Abs(filepath.Dir(file)) // the directory has just been read
-	variables := f.variables()
-	return config.Options{OneHop: true,
-		LookupEnv: func(name string) (string, bool) {
-			value, isSet := variables[name]
-			return value, isSet
-		},
-		ReadFile: func(path string) ([]byte, error) {
-			parent, _ := filepath.Abs(filepath.Dir(path))
-			name := filepath.Base(path)
-			if parent != dir || f[name] == nil {
-				return nil, &fs.PathError{Op: "open", Path: path, Err: fs.ErrNotExist}
-			}
-			read[name] = true
-			return f[name], nil
-		}}
-}
-
-// check prints the findings of hopwire check, and fails if a broker would not start or the hosts
-// would refuse each other's certificates.
-func (d *deployment) check() error {
-	var all []*configcheck.File
-	for _, h := range d.hosts {
-		file := d.cluster.ConfigFile(h.name)
-		options := configcheck.Options{Options: h.wanted.options(file, map[string]bool{})}
-		all = append(all, configcheck.Read(file, options))
-	}
-	report, err := configcheck.Check(all, nil)
-	if err != nil {
-		return command.UsageError(err.Error())
-	}
-	printed := map[string]bool{}
-	for _, f := range report.Findings {
-		f.Pos.File = d.cluster.SourceOf(f.Pos.File)
-		if f.Level != configcheck.Harmless && !printed[f.Line()] {
-			terminal.Fprintf(d.out, "%s: %s\n", f.Level, f.Line())
-			printed[f.Line()] = true
-		}
-	}
-	if report.Verdict() == configcheck.Refused {
-		return command.UsageError("a broker would not start with these files, so no host was changed")
-	}
-	for _, h := range d.hosts {
-		err := cluster.VerifyHost(h.name, h.wanted[cluster.HostKeyFile], h.wanted[cluster.TrustFile])
-		if err != nil {
-			return command.UsageError(fmt.Sprintf("the host.pem of %s would be refused: %v; it needs a"+
-				" current certificate with that name, for servers and clients, from an authority in ca.pem",
-				h.name, err))
-		}
-	}
-	return nil
-}
 
 // plan chooses a host's steps. file is its activemq.xml in the cluster's directory.
 func (h *host) plan(file string, o Options) (err error) {
 	// A broker follows these by itself, and restartReasons judges what the configuration reads.
 	followed := map[string]bool{cluster.HostKeyFile: true, cluster.TrustFile: true,
 		cluster.ConsoleUsersFile: true}
-	h.config, err = config.Load(file, h.wanted.options(file, followed))
+	h.config, err = config.Load(file, h.options(h.wanted, file, followed))
 	if err != nil {
 		return command.FileError{Err: err}
 	}
 	h.changed = h.changedFiles()
+	if h.isSetUp() { // the new files may repair a configuration that does not load
+		h.oldConfig, _ = config.Load(file, h.options(h.installed, file, followed))
+	}
+	if port := h.forbiddenPort(); port != "" {
+		return fmt.Errorf("no host was changed: the service on %s may not open port %s; choose a port"+
+			" from %d, or allow low ports as docs/operating/cluster.md shows", h.name, port, h.lowestPort)
+	}
 	if !h.isRunning() {
 		h.restartFor = nil
 		h.start = !o.NoStart
@@ -92,23 +39,30 @@ func (h *host) plan(file string, o Options) (err error) {
 	if o.Restart {
 		h.restartFor = append(h.restartFor, "--restart")
 	}
-	if len(h.changed) == 0 {
+	if len(h.changed)+len(h.removed) == 0 {
 		return nil
 	}
-	if !cluster.ShareAuthority(h.installed[cluster.TrustFile], h.wanted[cluster.TrustFile]) {
+	if h.isForeign() {
 		return h.mustStop("trusts no authority of this ca.pem, so it may belong to another cluster")
 	}
-	for _, name := range h.changed {
-		isStale := !followed[name] && h.installed[name] != nil // no broker has read a new file
-		if name == environmentFile {
+	for _, name := range slices.Concat(h.changed, h.removed) {
+		isStale := !followed[name] && h.has[name] != "" // no broker has read a new file
+		switch {
+		case name == environmentFile:
 			isStale = !maps.Equal(h.installed.variables(), h.wanted.variables())
+		case name == cluster.HTTPPeersFile, strings.HasPrefix(name, cluster.LinkTrustPrefix):
+			isStale = false // a broker follows these too
 		}
 		if isStale {
 			h.restartFor = append(h.restartFor, name)
 		}
 	}
-	old, _ := config.Load(file, h.installed.options(file, followed)) // the new files may repair it
-	return h.planChangeFrom(old)
+	return h.planChangeFrom(h.oldConfig)
+}
+
+// isForeign reports whether the host trusts none of the authorities that it is to trust.
+func (h *host) isForeign() bool {
+	return !cluster.ShareAuthority(h.installed[cluster.TrustFile], h.wanted[cluster.TrustFile])
 }
 
 // changedFiles has activemq.xml last, so that a running broker finds what that file refers to.
@@ -116,8 +70,7 @@ func (h *host) changedFiles() []string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(h.wanted)),
 		func(name string) bool { return name == cluster.BrokerFile })
 	return slices.DeleteFunc(append(names, cluster.BrokerFile), func(name string) bool {
-		isNew := h.installed[name] == nil && h.wanted[name] != nil
-		return !isNew && bytes.Equal(h.installed[name], h.wanted[name])
+		return h.has[name] == deployed.Digest(h.wanted[name])
 	})
 }
 
@@ -129,9 +82,7 @@ func (h *host) planChangeFrom(old *config.Config) error {
 	}
 	before := old.Broker().Persistence
 	after := h.config.Broker().Persistence
-	sameKind := before.Memory == after.Memory && (before.Database == nil) == (after.Database == nil) &&
-		(before.Replication == nil) == (after.Replication == nil)
-	if !sameKind || before.Directory != after.Directory {
+	if h.changesStore() {
 		return h.mustStop("would get another store, without its messages")
 	}
 	if before.Replication != nil && before.Replication.Token != after.Replication.Token {
@@ -145,6 +96,18 @@ func (h *host) planChangeFrom(old *config.Config) error {
 	h.settings = old.Broker().Differences(h.config.Broker())
 	h.restartFor = append(h.restartFor, restartReasons(old, h.config)...)
 	return nil
+}
+
+// changesStore reports whether the new files name another store than the installed files.
+func (h *host) changesStore() bool {
+	if h.oldConfig == nil {
+		return false
+	}
+	before := h.oldConfig.Broker().Persistence
+	after := h.config.Broker().Persistence
+	sameKind := before.Memory == after.Memory && (before.Database == nil) == (after.Database == nil) &&
+		(before.Replication == nil) == (after.Replication == nil)
+	return !sameKind || before.Directory != after.Directory
 }
 
 func (h *host) mustStop(why string) error {
@@ -179,6 +142,9 @@ func (h *host) describe() string {
 	if len(h.changed) > 0 {
 		steps = append(steps, "install "+strings.Join(h.changed, ", ")+
 			command.TextIf(len(h.settings) > 0, " (changes "+strings.Join(h.settings, ", ")+")"))
+	}
+	if len(h.removed) > 0 {
+		steps = append(steps, "remove "+strings.Join(h.removed, ", "))
 	}
 	if h.restarts() {
 		steps = append(steps, "restart"+

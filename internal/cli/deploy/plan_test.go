@@ -2,7 +2,9 @@ package deploy
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,98 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/test/kit/must"
 )
+
+// runningHost returns a host that wants the files which it has.
+func runningHost(installed files) *host {
+	return &host{name: "a", pid: "7", isEnabled: true, lowestPort: 1024, installed: installed,
+		has: digestsOf(installed), wanted: maps.Clone(installed)}
+}
+
+func TestThePlanNamesEachChangeAndNoSecret(t *testing.T) {
+	c, _, err := cluster.Create(t.TempDir(), cluster.Mesh, []string{"b", "a"}, nil, nil, nil,
+		time.Now())
+	must.OK(t, err)
+	installed := must.Get(c.Files("a"))(t)
+	const xml, secret = "activemq.xml", "x7Kq2mZp"
+	const composite = `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
+		<compositeTopic name="t"><forwardTo><queue physicalName="q"/></forwardTo></compositeTopic>
+		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors><plugins>`
+	for _, x := range []struct{ file, old, text, want string }{
+		{xml, "This file", "The\nfile", "changes the file activemq.xml"},
+		{xml, `username="app"`, `username="crm"`,
+			"adds user crm; removes user app, who has 3 connections"},
+		{xml, `groups="bridges"`, `groups="x"`, "changes the groups of user bridge"},
+		{"credentials.properties", "app.password=", "app.password=" + secret,
+			"changes the password of user app, who has 3 connections"},
+		{xml, `topic=">" read="`, `topic=">" read="x,`, "changes the permissions for topic://>"},
+		{xml, `topic=">" storeLimit="2`, `topic=">" storeLimit="3`, "changes the policy for topic://>"},
+		{xml, "<plugins>", composite, "adds the forwarding rule for topic://t; removes the forwarding" +
+			" rule for virtual topic VirtualTopic.>"}, // as in ActiveMQ, the list replaces that default,
+		{xml, ":5671", ":5672",
+			"adds transport connector amqp on port 5672; removes transport connector amqp on port 5671"},
+		{xml, "86400000", "1000", "changes network connector mesh"},
+		{xml, "512 mb", "1 gb", "changes memoryUsage from 512.0 MiB to 1.0 GiB"},
+		{xml, `schedulerSupport="true"`, "", "changes schedulerSupport"},
+		{"console-users.properties", "admin: ", "ann: " + secret + ", admin\nadmin: ",
+			"adds the console's user ann"},
+		{"environment", "", "A=" + secret, "adds the file environment"},
+	} {
+		h := runningHost(installed)
+		h.wanted[x.file] = bytes.Replace(installed[x.file], []byte(x.old), []byte(x.text), 1)
+		must.OK(t, h.plan(c.ConfigFile("a"), Options{}))
+		got := strings.Join(h.changesInWords(map[string]int{"app": 3}), "; ")
+		if got != x.want {
+			t.Errorf("with %q in %s, the changes are %q, want %q", x.text, x.file, got, x.want)
+		}
+	}
+}
+
+func TestARollbackIsRefusedIfTheEarlierFilesWouldLoseMessages(t *testing.T) {
+	c, _, err := cluster.Create(t.TempDir(), cluster.Mesh, []string{"a"}, nil, nil, nil, time.Now())
+	must.OK(t, err)
+	installed := must.Get(c.Files("a"))(t)
+	for _, x := range []struct{ old, text, want string }{
+		{"512 mb", "1 gb", ""},
+		{"}/store", "}/other", "it has another store"},
+		{"peerGroups=", `deleteAllMessagesOnStartup="true" peerGroups=`,
+			"it has deleteAllMessagesOnStartup"},
+	} {
+		h := runningHost(installed)
+		h.pid = "0" // the plan itself refuses another store only while the broker runs
+		h.wanted[cluster.BrokerFile] = bytes.Replace(installed[cluster.BrokerFile], []byte(x.old),
+			[]byte(x.text), 1)
+		must.OK(t, h.plan(c.ConfigFile("a"), Options{}))
+		if got := h.whyRollbackLoses(); got != x.want {
+			t.Errorf("with %s, the rollback is refused for %q, want %q", x.text, got, x.want)
+		}
+	}
+}
+
+func TestADowngradeIsRefusedForAStoreThatTheOlderVersionCannotRead(t *testing.T) {
+	replaced := &status{Status: manage.Status{Group: &manage.Group{Problem: "superseded"}}}
+	for _, x := range []struct {
+		to, formats string
+		status      *status
+		want        string
+	}{
+		{"hopwire 0.6.0-1", "hopwire store 12\nhopwire store 8", nil, ""},
+		{"hopwire 0.6.0", "hopwire store 8\nhopwire store 13", nil, "format 13"},
+		{"hopwire 0.4.0", "hopwire store 1", nil, "0.5.0 or later"},
+		{"hopwire 0.6.0", "hopwire store 12", replaced, "before a recovery"},
+		{"hopwire 0.7.0", "hopwire store 12", replaced, ""},
+	} {
+		got := (&host{status: x.status}).whyNotDowngrade(x.to, x.formats)
+		if !strings.Contains(got, x.want) || (x.want == "") != (got == "") {
+			t.Errorf("going back to %s with %q is refused for %q, want %q", x.to, x.formats, got, x.want)
+		}
+	}
+	// A release with a new format must tell whyNotDowngrade which versions read that format.
+	page := string(must.Get(os.ReadFile("../../../docs/reference/file-formats.md"))(t))
+	if !strings.Contains(page, fmt.Sprintf("\n| %d |", commonStoreFormat)) ||
+		strings.Contains(page, fmt.Sprintf("\n| %d |", commonStoreFormat+1)) {
+		t.Errorf("the newest format of a store is not %d", commonStoreFormat)
+	}
+}
 
 func TestABrokerRestartsOnlyForWhatItCannotReload(t *testing.T) {
 	c, _, err := cluster.Create(t.TempDir(), cluster.Replicated, []string{"a", "b", "c"}, nil, nil,
@@ -26,6 +120,7 @@ func TestABrokerRestartsOnlyForWhatItCannotReload(t *testing.T) {
 		{xml, `"2 gb">`, `"2 gb" prioritizedMessages="true">`, "restart for prioritizedMessages"},
 		{xml, "512 mb", "1 gb", "restart for systemUsage/memoryUsage/limit"},
 		{xml, `"8161"`, `"8162"`, "restart for the web server"},
+		{xml, ":5671", ":443", "may not open port 443; choose a port from 1024"},
 		{xml, "}/store", "}/other", "another store"},
 		{"credentials.properties", "app.password=", "app.password=x", "(changes plugins)"},
 		{"credentials.properties", "token=", "token=x", "another securityToken"},
@@ -34,8 +129,7 @@ func TestABrokerRestartsOnlyForWhatItCannotReload(t *testing.T) {
 		{"environment", "", "A=1", "restart for environment"},
 		{"login.config", "old", "new", "restart for login.config"},
 	} {
-		h := &host{name: "a", pid: "7", isEnabled: true, installed: installed,
-			wanted: maps.Clone(installed)}
+		h := runningHost(installed)
 		h.wanted[x.file] = bytes.Replace(installed[x.file], []byte(x.old), []byte(x.text), 1)
 		err := h.plan(c.ConfigFile("a"), Options{})
 		got := h.describe()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
+	"hopwire/internal/setup/configcheck"
 )
 
 // parsePorts converts the hexadecimal ports of /proc/net/tcp to those of an address.
@@ -50,8 +51,30 @@ func (h *host) takenPort(old *config.Config) string {
 	return ""
 }
 
-// lacksConsole reports whether a broker runs without its HTTP port, of which it only warns.
-func (h *host) lacksConsole() bool {
-	isClosed := func(port string) bool { return port != "0" && !slices.Contains(h.listening, port) }
-	return !h.hasOwnHTTP && slices.ContainsFunc(consolePorts(h.config), isClosed)
+// forbiddenPort returns a port that is new in a host's configuration, and that the service's user
+// may not open, or "".
+func (h *host) forbiddenPort() string {
+	for _, port := range h.openedPorts(true) {
+		number, _ := strconv.Atoi(port) // the configuration has been checked
+		isNew := h.oldConfig == nil || !slices.Contains(portsOf(h.oldConfig), port)
+		isTaken := h.isRunning() && slices.Contains(h.listening, port) // allowing it would not help
+		if isNew && !isTaken && number > 0 && number < h.lowestPort {
+			return port
+		}
+	}
+	return ""
+}
+
+// openedPorts returns the ports that a broker opens for its console, and if it takes clients, for
+// them.
+func (h *host) openedPorts(takesClients bool) (ports []string) {
+	if !h.hasOwnHTTP {
+		ports = consolePorts(h.config)
+	}
+	if takesClients {
+		for _, t := range configcheck.Opened(h.config.Broker()) {
+			ports = append(ports, t.URI.Port)
+		}
+	}
+	return slices.DeleteFunc(ports, func(port string) bool { return port == "0" || port == "" })
 }

@@ -3,6 +3,7 @@ package deploy
 import (
 	"bytes"
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -88,6 +89,65 @@ func (h *host) notInGroup() string {
 		}
 	}
 	return ""
+}
+
+func (h *host) isMaster() bool {
+	return h.status != nil && h.status.Group != nil && h.status.Group.Role == manage.RoleMaster
+}
+
+// slaveTakesClients reports whether the host's ports for clients are open even while it is a slave.
+func (h *host) slaveTakesClients() bool {
+	replication := h.config.Broker().Persistence.Replication
+	return replication != nil && replication.RelayClients
+}
+
+// flaws says what keeps a broker that has joined from serving all its clients, now or after it has
+// taken over. Each flaw is a clause, and stays the same text for as long as the flaw lasts.
+func (h *host) flaws() (all []string) {
+	s := h.status
+	if s == nil {
+		return nil
+	}
+	if h.newVersion != "" && s.Version != h.newVersion {
+		all = append(all, "runs version "+s.Version+" in place of "+h.newVersion)
+	}
+	console := h.openedPorts(false)
+	for _, port := range h.openedPorts(s.Waits == "" || h.slaveTakesClients()) {
+		switch {
+		case slices.Contains(h.listening, port):
+		case slices.Contains(console, port):
+			all = append(all, "runs without its console and metrics on port "+port)
+		default:
+			all = append(all, "has not opened port "+port)
+		}
+	}
+	// Another program may have the port, so the broker's own account counts too.
+	serving := &s.Status
+	if s.Master != nil && !h.slaveTakesClients() {
+		serving = s.Master // nothing else shows whether a member of this group can open its ports
+	}
+	for _, line := range serving.ConnectorErrors {
+		all = append(all, "lacks a transport connector: "+withoutPosition(line))
+	}
+	for _, line := range serving.LoginErrors {
+		all = append(all, "lets nobody log in: "+withoutPosition(line))
+	}
+	if s.Group != nil {
+		i := slices.IndexFunc(s.Group.Members,
+			func(m manage.Member) bool { return m.Address == s.Group.Address })
+		if i >= 0 && s.Group.Members[i].ClosedPort {
+			all = append(all, "cannot open a transport connector, so it is not ready to take over")
+		}
+	}
+	return all
+}
+
+// newFlaws returns the flaws that the host's steps may have caused.
+func (h *host) newFlaws() []string { return cluster.Without(h.flaws(), h.before.flaws) }
+
+// withoutPosition drops the line of the file, which changes with any edit above it.
+func withoutPosition(line string) string {
+	return regexp.MustCompile(`\S+:\d+:\d+: `).ReplaceAllString(line, "")
 }
 
 func isCurrent(m manage.Member) bool { return m.Condition == manage.MemberOK && m.Lag <= maxLag }

@@ -50,38 +50,63 @@ type reports map[string][]byte
 
 func (r reports) has(key string) bool { return r[key] != nil }
 
+// text returns a report without the white space around it.
+func (r reports) text(key string) string { return strings.TrimSpace(string(r[key])) }
+
+// source returns the script with the functions. Without its closing brace, no part of it runs.
+func (s *script) source() string {
+	return "{\n" + strings.ReplaceAll(hostFunctions, "\r", "") + s.String() + "}\n"
+}
+
+func sshCommand(ctx context.Context, host, remote string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "ssh", "-T", "-o", "ConnectTimeout=20", "-o",
+		"ServerAliveInterval=10", host, remote)
+	cmd.WaitDelay = time.Second // a ControlMaster may keep the pipes open
+	return cmd
+}
+
 // run runs a script on a host.
 func (s *script) run(ctx context.Context, host string, timeout time.Duration) (reports, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "ssh", "-T", "-o", "ConnectTimeout=20", "-o",
-		"ServerAliveInterval=10", host, asRoot)
-	// Without its closing brace, no part of a script runs.
-	cmd.Stdin = strings.NewReader("{\n" + strings.ReplaceAll(hostFunctions, "\r", "") + s.String() +
-		"}\n")
+	cmd := sshCommand(ctx, host, asRoot)
+	cmd.Stdin = strings.NewReader(s.source())
 	var out, errOut limitedBuffer
 	cmd.Stdout = &out
 	cmd.Stderr = &errOut
-	cmd.WaitDelay = time.Second // a ControlMaster may keep the pipes open
 	err := cmd.Run()
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return parseReports(out.data)
 	}
-	text := strings.Join(strings.Fields(string(errOut.data)), " ")
+	if ctx.Err() != nil {
+		return nil, errTooSlow(host, timeout)
+	}
+	return nil, sshError(host, cmd, err, errOut.data)
+}
+
+func errTooSlow(host string, timeout time.Duration) error {
+	return message.Errorf(message.Unavailable, "%s has not finished a step within %s; repeat the"+
+		" command with a longer --timeout", host, timeout)
+}
+
+// sshError describes a command that has failed with err, and has printed errOut.
+func sshError(host string, cmd *exec.Cmd, err error, errOut []byte) error {
+	text := strings.Join(strings.Fields(string(errOut)), " ")
 	text = cmp.Or(text[max(0, len(text)-maxErrorText):], err.Error())
 	switch {
-	case ctx.Err() != nil:
-		return nil, message.Errorf(message.Unavailable, "%s has not finished a step within %s; repeat"+
-			" the command with a longer --timeout", host, timeout)
 	case cmd.ProcessState == nil:
-		return nil, fmt.Errorf("cannot run ssh: %w; install OpenSSH's client", err)
+		return fmt.Errorf("cannot run ssh: %w; install OpenSSH's client", err)
 	case cmd.ProcessState.ExitCode() == sshFailed:
-		return nil, message.Errorf(message.Unavailable, "cannot reach %s: %s; make \"ssh %s\" work, or"+
+		return message.Errorf(message.Unavailable, "cannot reach %s: %s; make \"ssh %s\" work, or"+
 			" leave the host out with --skip %s", host, text, host, host)
 	case strings.Contains(text, "sudo: a password is required"):
-		return nil, fmt.Errorf("%s: %s; log in as root, or allow sudo without a password", host, text)
+		return fmt.Errorf("%s: %s; log in as root, or allow sudo without a password", host, text)
 	}
-	return nil, fmt.Errorf("%s: %s", host, text)
+	return fmt.Errorf("%s: %s", host, text)
+}
+
+func errNoShell(host string) error {
+	return fmt.Errorf("%s has not run the command; use a login with an ordinary shell", host)
 }
 
 func parseReports(output []byte) (reports, error) {

@@ -2,7 +2,10 @@
 # Stands in for systemd, which cannot run in the tests' namespaces. It runs the installed unit's
 # command, as its user and with its variables, and restarts it after a failure.
 umask 022
-unit() { sed -n "s/^$1=//p" /usr/lib/systemd/system/hopwire.service; }
+unit() {
+  cat /usr/lib/systemd/system/hopwire.service /etc/systemd/system/hopwire.service.d/*.conf \
+    2>/dev/null | sed -n "s/^$1=//p"
+}
 log=/mnt/hosts/$(hostname).log
 
 supervise() {
@@ -46,13 +49,24 @@ stop() {
 case "$*" in
 "daemon-reload") ;;
 "show --property MainPID hopwire") echo "MainPID=$(cat /run/hopwire.pid 2>/dev/null || echo 0)" ;;
+"show --property ActiveState hopwire")
+  if [ -f /run/hopwire.pid ]; then echo ActiveState=active
+  elif [ -f /run/hopwire.wanted ]; then echo ActiveState=activating
+  else echo ActiveState=inactive; fi ;;
+"show --property User,AmbientCapabilities hopwire") printf 'User=%s\nAmbientCapabilities=\n' "$(unit User)" ;;
+"show --property Environment hopwire") echo Environment=$(unit Environment) ;;
+"show --property EnvironmentFiles hopwire")
+  echo "EnvironmentFiles=/etc/hopwire/environment (ignore_errors=yes)" ;;
 "is-enabled --quiet hopwire") [ -f /etc/hopwire.enabled ] ;;
 "enable --now hopwire") touch /etc/hopwire.enabled; start ;;
 "disable --now hopwire") rm /etc/hopwire.enabled; stop ;;
 "stop hopwire") stop ;;
 "restart hopwire")
-  # A test creates this file to end a deployment between the new files and their restart.
-  ! rm /run/interrupt 2>/dev/null || exit 1
+  # A test creates this file to halt a deployment between the new files and their restart.
+  if mv /run/interrupt /run/halted 2>/dev/null; then
+    while [ -f /run/halted ]; do sleep 0.1; done
+    exit 1
+  fi
   stop; start ;;
 "try-restart hopwire.service") if [ -f /run/hopwire.active ]; then stop; start; fi ;;
 "kill --signal KILL hopwire") kill -KILL "$(cat /run/hopwire.pid)" || true ;;
