@@ -19,7 +19,8 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		kind = cluster.Replicated
 	}
 	now := time.Now()
-	created, result, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, c.Balancer, now)
+	created, result, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, c.Balancer,
+		now)
 	if err != nil {
 		return err
 	}
