@@ -30,7 +30,7 @@ bench-backlog:
 	@$(call measure,Targets,-rows backlog -backlog $(or $(BACKLOG),1000000))
 	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
 
-# The figures of docs/about/performance.md. Row 92 has no peers, because ActiveMQ runs out of memory.
+# The figures of docs/reference/benchmarks.md. Row 92 has no peers, because ActiveMQ runs out of memory.
 # Rows 1 and 9 are last, because that step fails if a peer syncs less often than it confirms.
 bench-manual: ROUNDS ?= 5
 bench-manual:
@@ -45,7 +45,6 @@ bench-manual:
 	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
 	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
-	$(MAKE) bench-chart
 	cat out/bench.md $(patsubst %,out/bench-%.md,peers floor artemis-perf protocols scaling replicated tail stored large behind) >out/$@.md
 
 # Compares a client of a slave with one of the master. 10,000 idle clients need 23,000 open files.
@@ -58,10 +57,9 @@ bench-mesh: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-mesh:
 	@$(call measure,Mesh,-rows '$(ROWS)' -peers '$(PEERS)' $(if $(DOCS),-docs '$(CURDIR)/docs'))
 
-# Draws the tables that bench-peers and bench-tail have left in out/.
+# Draws the charts in docs/images from the tables of docs/reference/benchmarks.md.
 bench-chart:
-	go test -C test/bench -run '^TestDrawChart$$' -count 1 -chart '$(CURDIR)/out'
-	@echo out/$@.svg
+	go test -C test/bench -run '^TestTheCharts' -count 1 -chart
 
 # ROWS=devices measures only the MQTT devices.
 bench-scaling:

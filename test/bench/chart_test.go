@@ -6,13 +6,15 @@ import (
 	"html"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
-	"hopwire/test/kit/need"
+	"hopwire/test/kit/must"
 )
 
-var chartFlag = flag.String("chart", "", "the directory with the tables to draw")
+var chartFlag = flag.Bool("chart", false, "draw the charts of the manual again")
 
 // panel is a group of bars with a common scale, which starts at 0.
 type panel struct {
@@ -44,33 +46,49 @@ func tableRows(text string) (rows [][]string) {
 	return rows
 }
 
-// cpuPanels has a panel for each case in the table of a comparison.
-func cpuPanels(table string) (all []panel) {
-	rows := tableRows(table)
+// section returns the rows of the first table below a heading of a page.
+func section(page, heading string) [][]string {
+	_, rest, _ := strings.Cut(page, "\n## "+heading+"\n")
+	_, table, _ := strings.Cut(rest, "\n|")
+	table, _, _ = strings.Cut(table, "\n\n")
+	return tableRows("|" + table + "\n")
+}
+
+// chartedPatterns are the titles of the patterns that most applications have.
+var chartedPatterns = []string{"one sender waits for each confirmation", "40 such senders",
+	"6 transacted listeners: receive, send, commit", "2 XA sessions: receive, send, prepare, commit",
+	"request and reply, with a temporary queue each", "a virtual topic with 20 queues, for each send"}
+
+// patternPanels has a panel for each of the chartedPatterns, with a bar for each broker.
+func patternPanels(rows [][]string) (all []panel) {
 	for _, cells := range rows {
-		if cells[2] != cpu.name {
+		if !slices.Contains(chartedPatterns, cells[0]) {
 			continue
 		}
-		p := panel{title: "CPU per message: " + cells[1]}
-		for i := 3; i < len(cells); i++ {
-			p.add(rows[0][i], cells[i])
+		p := panel{title: cells[0]}
+		for i := 1; !strings.HasPrefix(rows[0][i], "CPU"); i++ {
+			rate, _, _ := strings.Cut(cells[i], " ")
+			if value, err := strconv.ParseFloat(strings.ReplaceAll(rate, ",", ""), 64); err == nil {
+				p.bars = append(p.bars, bar{name: rows[0][i], label: rate, value: value})
+			}
 		}
 		all = append(all, p)
 	}
 	return all
 }
 
-// tailPanels has a panel for each case and probe in the table of tail latency.
-func tailPanels(table string) (all []panel) {
-	for i, cells := range tableRows(table) {
-		if i == 0 {
+// cpuPanels has a panel for each row that measures CPU time.
+func cpuPanels(rows [][]string) (all []panel) {
+	for _, cells := range rows {
+		title, isCPU := strings.CutSuffix(cells[1], ", CPU")
+		if !isCPU {
 			continue
 		}
-		title := "p99.9, " + cells[0] + ": " + cells[1]
-		if len(all) == 0 || all[len(all)-1].title != title {
-			all = append(all, panel{title: title})
+		p := panel{title: title}
+		for i := 2; i < len(cells); i++ {
+			p.add(rows[0][i], cells[i])
 		}
-		all[len(all)-1].add(cells[2], cells[5])
+		all = append(all, p)
 	}
 	return all
 }
@@ -109,35 +127,24 @@ func chart(title string, panels []panel) string {
 		2*width, bottom, title, &body)
 }
 
-func TestDrawChart(t *testing.T) {
-	need.Request(t, *chartFlag != "", "make bench-chart")
-	read := func(target string) string {
-		table, err := os.ReadFile(filepath.Join(*chartFlag, target+".md"))
-		if err != nil {
-			t.Fatalf("%v; run make %s first", err, target)
+func TestTheChartsShowTheFiguresOfTheManual(t *testing.T) {
+	docs := filepath.Join("..", "..", "docs")
+	page := string(must.Get(os.ReadFile(filepath.Join(docs, "reference", "benchmarks.md")))(t))
+	patterns := patternPanels(section(page, "What applications get"))
+	costs := cpuPanels(section(page, "One queue"))
+	if len(patterns) != len(chartedPatterns) || len(costs) != 2 {
+		t.Fatalf("the tables have the patterns %v and the costs %v", patterns, costs)
+	}
+	for name, svg := range map[string]string{
+		"applications.svg": chart("Operations a second; longer is better", patterns),
+		"performance.svg":  chart("CPU for each message; shorter is better", costs),
+	} {
+		path := filepath.Join(docs, "images", name)
+		if *chartFlag {
+			must.OK(t, os.WriteFile(path, []byte(svg), 0o644))
 		}
-		return string(table)
-	}
-	svg := chart("CPU per message and p99.9 of latency; shorter is better",
-		append(cpuPanels(read("bench-peers")), tailPanels(read("bench-tail"))...))
-	err := os.WriteFile(filepath.Join(*chartFlag, "bench-chart.svg"), []byte(svg), 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestBarsAreReadFromTheTables(t *testing.T) {
-	got := append(cpuPanels(`| # | case | measure | Hopwire | a | b |
-|---|---|---|---|---|---|
-| 1 | queue | CPU | 4.00 µs |  | 20.0 µs ×5.00 (JIT 30.0 %) |
-|  |  | rate | 200 k/s |  | 50.0 k/s ×4.00 |
-`), tailPanels(`| case | messages | broker | p50 | p99 | p99.9 | maximum |
-| quiet | few | Hopwire | 1.00 ms | 2.00 ms | 3.00 ms | 4.00 ms |
-| quiet | few | a | 1.00 ms | 2.00 ms | 300 ms | 400 ms |
-`)...)
-	const want = "[{CPU per message: queue [{Hopwire 4.00 µs 4} {b 20.0 µs 20}]} " +
-		"{p99.9, quiet: few [{Hopwire 3.00 ms 3} {a 300 ms 300}]}]"
-	if fmt.Sprint(got) != want {
-		t.Errorf("got %v", got)
+		if drawn, _ := os.ReadFile(path); string(drawn) != svg {
+			t.Errorf("%s is out of date; run make bench-chart", name)
+		}
 	}
 }
