@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -178,7 +179,6 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 	if err := s.acquireDB(); err != nil {
 		return nil, err
 	}
-	defer s.releaseDB()
 	s.mu.RLock()
 	d := s.dests[r.Dest]
 	var head store.Seq
@@ -190,10 +190,11 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 	s.mu.RUnlock()
 	r.From = max(r.From, head)
 	if d == nil || r.From >= r.To {
+		s.releaseDB()
 		return nil, nil
 	}
 	snap := s.db.NewSnapshot()
-	defer snap.Close()
+	defer s.endPage(snap)
 	p := &pager{s: s, snap: snap, r: r}
 	if isLog {
 		if _, err := p.startAtHead(); err != nil {
@@ -201,6 +202,20 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 		}
 	}
 	return p.page(redeliveries)
+}
+
+// endPage closes the snapshot of a page, and then calls releaseDB. Closing a snapshot waits while
+// pebble syncs its manifest. A member reads its log on the loop that also sends its heartbeats, so
+// on a slow disk that wait would cause an election. A member's stores therefore wait elsewhere.
+func (s *Store) endPage(snap *pebble.Snapshot) {
+	end := func(context.Context) error {
+		defer s.releaseDB()
+		_ = snap.Close() // it cannot fail
+		return nil
+	}
+	if !s.opts.Replica || !s.run.Go("end of a page", end) {
+		_ = end(context.Background()) // it returns nil
+	}
 }
 
 // page reads the page. redeliveries says whether there may be redelivery records in its range.
