@@ -17,6 +17,10 @@ cache=${HOPWIRE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hopwire}
 bin=$cache/bin
 mkdir -p "$bin"
 
+# With the flags of the Makefile, the tools share its build of the standard library, and leave out
+# DWARF, which takes an eighth of the compiler's time.
+build_flags=(env CGO_ENABLED=0 GOGC=400 "GOFLAGS=$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -ldflags=-w")
+
 say() { echo "deps: $*"; }
 
 # stamp FILES...: one word that changes when any of the files or the Go version does.
@@ -91,7 +95,7 @@ tools() {
   want=$(stamp tools/go.mod tools/go.sum)
   current "$bin" "$want" && return
   say "golangci-lint, govulncheck, benchstat to $bin (about two minutes)"
-  (cd tools && GOBIN=$bin GOGC=400 go install tool)
+  (cd tools && GOBIN=$bin "${build_flags[@]}" go install tool)
   echo "$want" >"$bin/.stamp"
 }
 
@@ -106,7 +110,7 @@ vulndb() {
     cd tools/vulndb
     go mod download golang.org/x/vulndb
     dir=$(go list -m -f '{{.Dir}}' golang.org/x/vulndb)
-    go run golang.org/x/vulndb/cmd/indexdb -vulns "$dir/data/osv" -out "$to"
+    "${build_flags[@]}" go run golang.org/x/vulndb/cmd/indexdb -vulns "$dir/data/osv" -out "$to"
   )
   echo "$want" >"$to/.stamp"
 }
