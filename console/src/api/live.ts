@@ -2,7 +2,7 @@
 
 import { batch, computed, effect, signal } from "@preact/signals";
 import { apiUrl, asApiError, get, signOut } from "./client";
-import type { Map as NetworkMap, Overview, Reason, Session } from "./schema";
+import type { Bridge, Map as NetworkMap, Overview, Reason, Session } from "./schema";
 
 /** pollMs is the pause between two overviews. They list the bridges, so a hub's are large. */
 const pollMs = () =>
@@ -31,13 +31,18 @@ export const hasBridges = computed(() => {
   return !!status && status.bridges.length + status.incoming.length > 0;
 });
 
-/** hasPeers reports whether any of those bridges leads to Hopwire, or did when it last ran. */
+/** mayLeadToHopwire includes a bridge that is still trying to reach its peer for the first time. */
+function mayLeadToHopwire({ hopwire, lastHopwire, peer, lastPeer, state }: Bridge): boolean {
+  if (peer || lastPeer) return hopwire || !!lastHopwire;
+  return !["STOPPED", "DISCOVERING", "NOT_HONOURED"].includes(state);
+}
+
+/** hasPeers reports whether there are other brokers that the console could manage. */
 export const hasPeers = computed(() => {
   const status = overview.value?.status;
   return (
     !!status &&
-    (status.bridges.some(({ hopwire, lastHopwire }) => hopwire || lastHopwire) ||
-      status.incoming.some(({ hopwire }) => hopwire))
+    (status.bridges.some(mayLeadToHopwire) || status.incoming.some(({ hopwire }) => hopwire))
   );
 });
 

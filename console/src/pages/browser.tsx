@@ -225,7 +225,11 @@ export function Browser({ queue, coverage }: { queue: string; coverage: Coverage
             <>
               {rows.length > 0 && table}
               {rows.length === 0 &&
-                (total ? noMatch : <Empty icon="queue" title="The queue is empty" />)}
+                (total && (selector || offset) ? (
+                  noMatch
+                ) : (
+                  <Empty icon="queue" title="The queue is empty" />
+                ))}
               <Pager shown={rows.length} total={selector ? undefined : total} more={more} />
             </>
           )}

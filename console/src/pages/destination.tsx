@@ -29,6 +29,8 @@ function Figures({ of: d }: { of: Destination }) {
   const others = topic
     ? plural(d.durables, "durable subscriber")
     : `${count(d.inFlight)} in flight`;
+  // The sum of all brokers counts a forwarded message on each broker that it passes.
+  const hops = d.parts && d.received > 0 ? ", with hops" : "";
   const origin = d.scheduled
     ? `${count(d.scheduled)} scheduled`
     : `${compact(d.received)} from peers`;
@@ -37,10 +39,10 @@ function Figures({ of: d }: { of: Destination }) {
       <Stat label={topic ? "Backlog" : "Messages"} value={count(d.backlog)}>
         {age ? `oldest ${age}` : others}
       </Stat>
-      <Stat label="In" value={rate(d.inPerSecond)}>
+      <Stat label={`In${hops}`} value={rate(d.inPerSecond)}>
         {compact(d.enqueued)} enqueued{!!(d.scheduled || d.received) && `, ${origin}`}
       </Stat>
-      <Stat label="Out" value={rate(d.outPerSecond)}>
+      <Stat label={`Out${hops}`} value={rate(d.outPerSecond)}>
         {compact(d.dequeued)} dequeued{d.expired > 0 && `, ${compact(d.expired)} expired`}
       </Stat>
       <Stat label="Consumers" value={count(d.consumers)}>

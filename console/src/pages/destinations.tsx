@@ -87,6 +87,15 @@ function summaryOf(list: DestinationList | undefined, noun: "queue" | "topic"): 
   return atLeast(list) + plural(list.total, noun) + messages;
 }
 
+function SumsNote({ of }: { of: DestinationList | undefined }) {
+  if (!showsAll.value || !of?.total) return null;
+  return (
+    <p class="footnote">
+      The figures are sums. In and Out count a forwarded message on each broker that it passes.
+    </p>
+  );
+}
+
 const clientColumns = [
   figure("Consumers", "consumers"),
   figure("Bridges", "networkConsumers", false),
@@ -187,6 +196,7 @@ export function QueuesPage() {
             </Empty>
           }
         />
+        <SumsNote of={result.data} />
       </Card>
     </>
   );
@@ -232,6 +242,7 @@ export function TopicsPage() {
             </Empty>
           }
         />
+        <SumsNote of={result.data} />
       </Card>
     </>
   );
