@@ -26,6 +26,8 @@ type finder struct {
 	// probed has the brokers at the addresses of the file that nobody has announced, by id. It is nil
 	// until those addresses have been asked.
 	probed map[string]*broker
+	// probeErr says why the first of those addresses that has failed could not be asked.
+	probeErr error
 }
 
 // entry is a broker of the network. It has either a broker or the reason why it cannot be asked.
@@ -135,6 +137,9 @@ func (f *finder) findInList(ctx context.Context, e *entry) {
 	}
 	probed := f.probed[e.ID]
 	if probed == nil {
+		if e.Silent == "" && f.probeErr != nil { // the broker runs, so this may be the real cause
+			e.why += "; of the addresses that are listed, " + f.probeErr.Error()
+		}
 		return
 	}
 	b := &broker{name: e.Name, id: e.ID, base: probed.base, via: probed.via,
@@ -154,21 +159,25 @@ func (f *finder) findInList(ctx context.Context, e *entry) {
 func (f *finder) probe(ctx context.Context) {
 	unused := slices.DeleteFunc(slices.Clone(f.list),
 		func(a address) bool { return a.isPattern() || f.used[a] })
-	found := make([]*broker, len(unused))
+	found, errs := make([]*broker, len(unused)), make([]error, len(unused))
 	inParallel(ctx, len(unused), func(ctx context.Context, i int) {
 		b, err := f.brokerAt(unused[i])
 		if err != nil {
+			errs[i] = err
 			return
 		}
 		self, err := b.identify(ctx, f.ports.probeTime(unused[i]))
+		errs[i] = err
 		if errors.Is(err, errSilent) {
 			f.ports.noteTimeout(unused[i])
+			errs[i] = fmt.Errorf("%s does not answer in time", unused[i])
 		}
 		if err == nil {
 			b.id = self.ID
 			found[i] = b
 		}
 	})
+	f.probeErr = cmp.Or(errs...)
 	f.probed = map[string]*broker{}
 	for _, b := range found {
 		if b != nil && f.probed[b.id] == nil { // each member of a replicated group gives the same id

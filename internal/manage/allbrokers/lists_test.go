@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"hopwire/client"
 	"hopwire/internal/manage/allbrokers"
@@ -116,11 +118,20 @@ func BenchmarkOnePageOfTwelveBrokers(b *testing.B) {
 		"page": "/all/destinations?limit=50&sort=size", "search": "/all/destinations?search=er-77",
 		"everything": "/all/destinations?limit=0"} {
 		b.Run(name, func(b *testing.B) {
+			before := cpuTime(b)
 			for b.Loop() {
 				if status, _ := mesh[0].call(path, ""); status != http.StatusOK {
 					b.Fatal(status)
 				}
 			}
+			b.ReportMetric(float64((cpuTime(b)-before).Milliseconds())/float64(b.N), "cpu-ms/op")
 		})
 	}
+}
+
+// cpuTime returns the time that all brokers of this process have used.
+func cpuTime(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	must.OK(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

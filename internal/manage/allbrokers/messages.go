@@ -97,7 +97,7 @@ func (s Sequences) parse(ofOneBroker int64) (sequenceMap, error) {
 		return nil, message.Errorf(message.IllegalState, "maxSequence belongs to one broker; pass the"+
 			" maxSequences of a search of all brokers")
 	}
-	if len(s) == 0 {
+	if s == nil { // an empty list is that of a search which no broker has answered
 		return nil, nil
 	}
 	byName := sequenceMap{}

@@ -54,6 +54,8 @@ func TestTheMessagesOfAQueueAreReadAndChangedOnAllBrokers(t *testing.T) {
 		`{"action":"move","queue":"Q","to":"R","grep":"-0","maxSequences":`+
 			string(must.Get(json.Marshal(found.MaxSequences))(t))+`}`, http.StatusOK,
 		`^{"complete":true,"unanswered":\[\],"total":13,"examined":13,"done":3,`)
+	a.expect("/all/messages/apply", `{"action":"delete","queue":"Q","maxSequences":[]}`,
+		http.StatusOK, `"done":0,`)
 	a.expect("/all/messages/apply", `{"action":"delete","queue":"Q","maxSequence":9}`,
 		http.StatusConflict, `belongs to one broker`)
 	a.expect("/all/messages/apply", `{"action":"delete","queue":"Q","limit":4}`, http.StatusOK,

@@ -160,6 +160,18 @@ func TestAPeerThatAnnouncesAnotherBrokersAddressCannotMakeItActTwice(t *testing.
 	b.expect("/destination?name=R", "", http.StatusOK, `"size":1,`)
 }
 
+func TestABrokerIsFoundAtAListedAddressThatItDoesNotAnnounce(t *testing.T) {
+	t.Parallel()
+	file, users := writeFile(t, ""), writeFile(t, "ann: other, admin")
+	a := guarded(t, "a", annIsAdmin, file)
+	b := start(t, "b", server.Options{HTTP: server.HTTPOptions{Users: users,
+		PublicURL: a.url + "/elsewhere"}}, a)
+	list(t, file, b.url)
+	a.await("/all/brokers", `"broker":"b","why":"[^"]*that are listed, [^"]* refuses the login`)
+	list(t, users, annIsAdmin)
+	a.await("/all/brokers", `"complete":true.*"a".*"b"`)
+}
+
 func TestOnlyTheAPIOfAKnownBrokerIsForwarded(t *testing.T) {
 	t.Parallel()
 	a, _, c := chain(t)

@@ -79,13 +79,16 @@ func MergeKeys(q DestinationQuery, pattern string, all []*Keys) (*MergedKeys, er
 		return nil, err
 	}
 	sums := map[string]*keySum{}
-	for _, keys := range all {
+	sumsOf := make([][]*keySum, len(all)) // by broker, in the order of its keys
+	for b, keys := range all {
+		sumsOf[b] = make([]*keySum, len(keys.Names))
 		for i, name := range keys.Names {
 			sum := sums[name]
 			if sum == nil {
 				sum = &keySum{row: row{name: ParseListed(name)}}
 				sums[name] = sum
 			}
+			sumsOf[b][i] = sum
 			if q.Sort == ByOldest {
 				sum.value = max(sum.value, keys.Values[i])
 			} else {
@@ -106,8 +109,8 @@ func MergeKeys(q DestinationQuery, pattern string, all []*Keys) (*MergedKeys, er
 	}
 	merged := &MergedKeys{Shares: make([]struct{ Destinations, Messages int64 }, len(all))}
 	for b, keys := range all {
-		for i, name := range keys.Names {
-			if sums[name].selected {
+		for i, sum := range sumsOf[b] {
+			if sum.selected {
 				merged.Shares[b].Destinations++
 				merged.Shares[b].Messages += keys.Backlogs[i]
 			}

@@ -172,8 +172,11 @@ type AllMessageQuery struct {
 }
 
 func (q *AllMessageQuery) ofAll(limit int) allbrokers.SearchRequest {
-	return allbrokers.SearchRequest{SearchRequest: q.request(limit), MaxSequences: q.MaxSequences,
-		OnlyLocal: q.Local}
+	r := allbrokers.SearchRequest{SearchRequest: q.request(limit), OnlyLocal: q.Local}
+	if len(q.MaxSequences) > 0 {
+		r.MaxSequences = q.MaxSequences
+	}
+	return r
 }
 
 type allSearchQuery struct {
