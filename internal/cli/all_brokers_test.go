@@ -180,7 +180,7 @@ func TestEveryCommandNamesABrokerInTheSameWayAndSaysWhatItLeavesOut(t *testing.T
 		{exitDone, "browse Q -b b --count", `\Aqueue://Q: 2 messages\nhopwire: other brokers have 1` +
 			` message of queue://Q: a \(1\); use --all-brokers\n\z`},
 		{exitDone, "browse Q --count --brokerUrl " + a.URL(), `^hopwire: other brokers have 2 messages`},
-		{exitDone, "browse R -b b --view n", `\Acustom  n = 7\n\nqueue://R: 1 message\n\z`},
+		{exitDone, "browse R -b b --view n", `^custom  n = 7\n\nqueue://R: 1 message\n\z`},
 		{exitDone, "browse * --all-brokers --count --xmsgsel n=7", `Q: 3 messages\n.*R: 0 messages\n\z`},
 		{exitDone, "browse Q --all-brokers --json --limit 2", `\A({[^\n]*\n){2}queue://Q: at least 2`},
 		{exitDone, "browse S --all-brokers", `\Aqueue://S does not exist on any broker\n\z`},
