@@ -285,6 +285,8 @@ func (c *Browse) noteElsewhere(ctx context.Context, errOut io.Writer, conn *clie
 		brokers, _ = target.Flags{Broker: []string{name}}.FindAll(limited) // the warning does as well
 	}
 	isMany := func(q *client.Destination) bool { return strings.ContainsAny(q.PhysicalName, "*>,") }
+	isOneOfSeveral := c.Broker != nil && knownHost(*c.Broker) != "" &&
+		len(addressesIn(os.Getenv(urlVariable))) > 1
 	switch brokers = target.Running(brokers); {
 	case len(brokers) == 1 && slices.ContainsFunc(queues, isMany):
 		target.NoteUnread(ctx, errOut, brokers, "messages of these queues")
@@ -294,9 +296,9 @@ func (c *Browse) noteElsewhere(ctx context.Context, errOut io.Writer, conn *clie
 			names = append(names, client.FormatDestination(q))
 		}
 		target.NoteMessages(ctx, errOut, brokers, names...)
-	case len(addressesIn(c.URL)) > 1:
-		terminal.Fprintf(errOut, "hopwire: this is only what broker %s has; if the URL names several"+
-			" brokers of a network, use --all-brokers with an operator's login\n", name)
+	case len(addressesIn(c.URL)) > 1, isOneOfSeveral:
+		terminal.Fprintf(errOut, "hopwire: this is only what broker %s has; if it is one broker of a"+
+			" network, use --all-brokers with an operator's login\n", name)
 	}
 }
 
