@@ -79,7 +79,8 @@ func (b *Broker) Users(ctx context.Context) (*operate.Users, error) {
 			setHTTPRole(&all.Items[i], login)
 		}
 	}
-	slices.SortStableFunc(all.Items, func(x, y operate.User) int { return cmp.Compare(x.Name, y.Name) })
+	slices.SortStableFunc(all.Items,
+		func(x, y operate.User) int { return cmp.Compare(x.Name, y.Name) })
 	return all, nil
 }
 

@@ -36,7 +36,8 @@ func TestAReaderSeesThePolicyAndThePermissionsOfADestination(t *testing.T) {
 	b.shows(`{"name":"memoryLimit","value":"2.0 MiB","isDefault":false`, orders)
 	b.shows(`{"unrestricted":false,"read":["audit","desk"],"write":["shop"],"admin":["ops"]}`, orders)
 	b.shows(`"read":[],"write":[],"admin":[]`, settingsOf(b, "topic://news"))
-	if _, err := b.DestinationSettings(t.Context(), "absent"); message.KindOf(err) != message.NotFound {
+	_, err := b.DestinationSettings(t.Context(), "absent")
+	if message.KindOf(err) != message.NotFound {
 		t.Errorf("an absent queue: %v", err)
 	}
 	open := startLinked(t, "open", "", Options{})
