@@ -206,3 +206,21 @@ func TestALargeWriteGoesThroughRaftInSmallStepsAndBesideAChange(t *testing.T) {
 	s.Master().Machine().Crash()
 	s.rests()
 }
+
+// A store that flushes or compacts makes a write wait for many syncs. If all disks are slow, each
+// member has such long stalls in turn, so another master would gain nothing.
+func TestIfAllDisksAreSlowOnlyAVeryLongStallCostsTheMasterItsRole(t *testing.T) {
+	s := formed(t, group.Options{})
+	master, _ := s.roles()
+	for _, m := range s.Machines() {
+		m.Slow = 500 * time.Millisecond
+	}
+	s.w.Run(20 * time.Second)
+	master.LogStalls = true
+	if n := s.handOversWithin(50 * time.Second); n != 0 {
+		t.Fatalf("%d hand-overs before the others could have made a hundred writes", n)
+	}
+	if n := s.handOversWithin(15 * time.Second); n != 1 {
+		t.Errorf("%d hand-overs after that, want 1", n)
+	}
+}

@@ -126,6 +126,11 @@ const (
 	// doubtTimeouts is the number if the other member is not fit either. It may only be between two
 	// of its own stalls, as when all disks are overloaded.
 	doubtTimeouts = 10
+	// If the other member's disk is slow, a stall must also last as long as slowWrites of its writes,
+	// up to maxSlowTimeouts. A write can wait for many syncs while the store flushes or compacts, and
+	// the other member would have such stalls too.
+	slowWrites      = 100
+	maxSlowTimeouts = 60
 )
 
 // checkProgress makes a leader give way if another member would get more work done.
@@ -145,6 +150,10 @@ func (m *Member) checkProgress() {
 		wait = m.times(doubtTimeouts)
 	case o.own.isWritingStuck() || readStalls:
 		wait = m.times(diskTimeouts)
+	}
+	if o.own.isWritingStuck() {
+		write := time.Duration(o.reportOf(better).SlowWriteMs) * time.Millisecond
+		wait = max(wait, min(slowWrites*write, m.times(maxSlowTimeouts)))
 	}
 	// A clean stop would wait for the work that has stalled, so the leader then gives up at once.
 	switch now := m.env.Mono(); {
