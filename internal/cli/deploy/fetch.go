@@ -79,7 +79,8 @@ func (d *deployment) findHosts(ctx context.Context, in *incoming, skipped []stri
 		for _, name := range cluster.Without(names, asked) {
 			asked = append(asked, name)
 			h, err := d.survey(ctx, name)
-			if failures[name] = err; err == nil {
+			failures[name] = err
+			if err == nil {
 				d.hosts = append(d.hosts, h)
 			}
 		}
