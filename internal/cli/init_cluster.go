@@ -181,7 +181,9 @@ func (c *initCommand) linkClusters(out io.Writer) error {
 		terminal.Fprintln(out, "  hopwire deploy", shellQuote(c.Dir))
 	}
 	terminal.Fprintln(out, "Then try both clusters together:")
-	terminal.Fprintf(out, "  . %s && hopwire verify\n", shellQuote(link.Script))
+	// A durable subscription does not follow its client to the other cluster.
+	terminal.Fprintf(out, "  . %s && hopwire verify --only"+
+		" queue,transactions,groups,requests,virtual-topic,scheduled\n", shellQuote(link.Script))
 	return nil
 }
 

@@ -3,6 +3,7 @@ package docs
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,17 +14,29 @@ import (
 	"hopwire/test/kit/wait"
 )
 
+// workAsATeamBriefly is the part of workAsATeam that needs few restarts.
+func (o *operator) workAsATeamBriefly() {
+	o.shell(addUser("prod", "old"))
+	o.section("A folder of Hopwire 0.6.0 or earlier")
+	o.deployFromAStaleFolder()
+	o.section("Roll back")
+	o.expect("  removes user crm\n")
+	o.shell("! grep crm prod/shared/*")
+	o.deployABadChange()
+	o.loseTheFolder()
+}
+
 // workAsATeam follows docs/operating/deploy.md and docs/networks/linking.md under load. The folder
-// is that of an earlier release, whose package has the given version.
-func (o *operator) workAsATeam(oldVersion string) {
-	finish := o.startVerify(asApplication)
+// is that of the last release.
+func (o *operator) workAsATeam() {
+	finish := o.startVerify(asApplication, "")
 	o.turnTheCheckOn()
 	o.deployFromAStaleFolder()
 	o.fetchAHotfix()
 	o.useWhatOnlyTheHostsHave()
 	o.deployABadChange()
 	o.lockClientsOutAndRollBack()
-	o.downgrade(oldVersion)
+	o.downgrade()
 	o.loseTheFolder()
 	o.workInGit()
 	o.linkASecondGroup()
@@ -32,9 +45,10 @@ func (o *operator) workAsATeam(oldVersion string) {
 
 // startVerify runs hopwire verify at a low rate. finish ends it, and fails the test unless it
 // passes.
-func (o *operator) startVerify(environment string) (finish func()) {
+func (o *operator) startVerify(environment, flags string) (finish func()) {
 	var output wait.Output
-	cmd := exec.Command("bash", "-ec", environment+"exec hopwire verify --duration 1h --rate 2")
+	cmd := exec.Command("bash", "-ec", environment+"exec hopwire verify --duration 1h --rate 2 "+
+		flags)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = o.dir, &output, &output
 	process := child.Start(o.t, cmd)
 	o.t.Cleanup(process.Kill)
@@ -86,8 +100,10 @@ func (o *operator) deployFromAStaleFolder() {
 	o.shell(o.sendAs("billing"))
 	o.prints("! "+"("+o.sendAs("old")+")", "password")
 	o.section("See the history")
-	o.prints("hopwire deploy --history prod",
-		`by bob@desk.*; runs on mq1, mq2, mq3\n  adds user crm\n$`)
+	o.expect("  adds user billing\n")
+	if !strings.HasSuffix(o.output, "; runs on mq1, mq2, mq3\n  adds user crm\n") {
+		o.t.Errorf("the history does not end with the current deployment:\n%s", o.output)
+	}
 }
 
 func (o *operator) fetchAHotfix() {
@@ -143,12 +159,12 @@ func (o *operator) lockClientsOutAndRollBack() {
 	o.prints("hopwire deploy prod", unchanged)
 }
 
-func (o *operator) downgrade(version string) {
+func (o *operator) downgrade() {
+	const version = released.LastVersion
 	o.prints(`rm -r bob; cp -a prod bob
 		sed -i 's/topic=">" storeLimit=/sendReusedIdToDLQ="false" &/' bob/shared/activemq.xml
 		! hopwire deploy --package hopwire_`+version+`_amd64.deb bob`,
 		"no host was changed: mq1: hopwire "+version+" refuses the files.*sendReusedIdToDLQ")
-	o.page = strings.ReplaceAll(o.page, "hopwire_"+released.LastVersion, "hopwire_"+version)
 	o.section("Downgrade")
 	versions := `for host in mq1 mq2 mq3; do ssh $host sudo hopwire status --json; done |
 		grep -o '^    "version": .*' | uniq -c`
@@ -192,7 +208,8 @@ func (o *operator) linkASecondGroup() {
 	// The users of these tests have weak passwords, which the checklist would refuse.
 	o.shell(`sed -i '/\(crm\|billing\)\.password/d' prod/shared/*`)
 	o.section("Two replicated groups")
-	finish := o.startVerify(". west/admin/link-prod.sh; ")
+	finish := o.startVerify(". west/admin/link-prod.sh; ",
+		regexp.MustCompile(`--only queue\S*`).FindString(o.page))
 	o.prints("hopwire deploy --restart west", "3 restarted")
 	finish()
 	o.prints(". west/applications/env.sh; ! hopwire verify ssl://w1:61617 ssl://mq1:61617",

@@ -20,18 +20,37 @@ const release050 = "44652532006dd80956cc796fcc83e17b17fc91ec"
 
 const unchanged = "deployed: 0 hosts changed, 0 restarted"
 
-func TestAGroupFollowsTheManualThroughTwoYears(t *testing.T) { followTwoYears(t, "--replicated") }
-
-func TestAMeshFollowsTheManualThroughTwoYears(t *testing.T) { followTwoYears(t, "--mesh") }
-
-func followTwoYears(t *testing.T, kind string) {
-	need.Slow(t)
-	version := released.LastVersion
-	commit := released.LastCommit
+func TestAGroupFollowsTheManualThroughTwoYears(t *testing.T) {
 	if need.Soaks() {
-		version = "0.5.0"
-		commit = release050
+		followTwoYears(t, "--replicated", "0.5.0", release050, nil)
+		return
 	}
+	followTwoYears(t, "--replicated", released.LastVersion, released.LastCommit,
+		(*operator).workAsATeamBriefly)
+}
+
+func TestAMeshFollowsTheManualThroughTwoYears(t *testing.T) {
+	if need.Soaks() {
+		followTwoYears(t, "--mesh", "0.5.0", release050, nil)
+		return
+	}
+	followTwoYears(t, "--mesh", released.LastVersion, released.LastCommit, nil)
+}
+
+func TestATeamRunsAGroupThroughTwoYears(t *testing.T) {
+	need.Soak(t)
+	followTwoYears(t, "--replicated", released.LastVersion, released.LastCommit,
+		(*operator).workAsATeam)
+}
+
+func TestATeamRunsAMeshThroughTwoYears(t *testing.T) {
+	need.Soak(t)
+	followTwoYears(t, "--mesh", released.LastVersion, released.LastCommit, (*operator).workAsATeam)
+}
+
+// followTwoYears begins with a cluster of a release. teamwork follows the upgrade, and may be nil.
+func followTwoYears(t *testing.T, kind, version, commit string, teamwork func(*operator)) {
+	need.Slow(t)
 	old := released.Binary(t, commit)
 	o, entered := newOperator(t, kind)
 	if !entered {
@@ -44,7 +63,9 @@ func followTwoYears(t *testing.T, kind string) {
 	o.section("Upgrade")
 	o.prints(asAdmin+"hopwire status --json", `"version": "0.7.0`)
 	o.prints("hopwire deploy --package hopwire_0.7.0_amd64.deb prod", unchanged)
-	o.workAsATeam(version)
+	if teamwork != nil {
+		teamwork(o)
+	}
 
 	java := o.connectJava()
 	o.changeUsers()

@@ -105,10 +105,10 @@ func (d *deployment) survey(ctx context.Context, name string) (*host, error) {
 	if err != nil {
 		return nil, err
 	}
-	for key := range r {
-		file, isFile := strings.CutPrefix(key, "digest/")
-		if isFile && cluster.IsFileName(file) {
-			h.has[file], _, _ = strings.Cut(r.text(key), " ")
+	for line := range strings.SplitSeq(r.text("digests"), "\n") {
+		digest, file, _ := strings.Cut(line, "  "+confDir+"/")
+		if cluster.IsFileName(file) {
+			h.has[file] = digest
 		}
 	}
 	h.lowestPort, _ = strconv.Atoi(r.text("lowest-port")) // without the report, all ports are allowed

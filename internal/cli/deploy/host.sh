@@ -107,20 +107,18 @@ variable_names() { sed -n 's/^[[:space:]]*\([A-Za-z_][A-Za-z0-9_]*\)[[:space:]]*
 report_variable() { unit_variables | grep "^[[:space:]]*$1[[:space:]]*=" | report content; }
 
 report_digests() {
+  set --
   for path in "$conf"/*; do
-    if [ -f "$path" ]; then sha256sum <"$path" | report "digest/${path##*/}"; fi
+    if [ -f "$path" ]; then set -- "$@" "$path"; fi
   done
+  [ $# = 0 ] || sha256sum "$@" | report digests
 }
 
 report_file() { if [ -f "$1" ]; then head -c 4194304 "$1" | report content; fi; }
 
 report_records() {
   if [ -f $conf/$current ]; then report current <$conf/$current; fi
-  for entry in "$deployments"/*; do
-    [ -f "$entry/record.json" ] || continue
-    report "record/${entry##*/}" <"$entry/record.json"
-    cat "$entry/state" 2>/dev/null | report "state/${entry##*/}"
-  done
+  grep -sH '' "$deployments"/*/record.json "$deployments"/*/state | report records
   ls $packages 2>/dev/null | report packages
 }
 

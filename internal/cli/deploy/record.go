@@ -133,10 +133,14 @@ func parseRecord(data []byte) *record {
 // noteRecords reads the result of report_records.
 func (h *host) noteRecords(r reports) error {
 	h.current = parseRecord(r["current"])
-	for _, key := range slices.Sorted(maps.Keys(r)) {
-		entry, isRecord := strings.CutPrefix(key, "record/")
-		if kept := parseRecord(r[key]); isRecord && kept != nil && kept.entry() == entry {
-			kept.state = r.text("state/" + entry)
+	texts := map[string][]byte{} // by their paths below deploymentsDir
+	for line := range strings.Lines(string(r["records"])) {
+		path, text, _ := strings.Cut(strings.TrimPrefix(line, deploymentsDir+"/"), ":")
+		texts[path] = append(texts[path], text...)
+	}
+	for _, path := range slices.Sorted(maps.Keys(texts)) {
+		if kept := parseRecord(texts[path]); kept != nil && path == kept.entry()+"/record.json" {
+			kept.state = strings.TrimSpace(string(texts[kept.entry()+"/state"]))
 			h.records = append(h.records, kept)
 		}
 	}
