@@ -174,7 +174,7 @@ func (o *operator) downgrade() {
 }
 
 func (o *operator) loseTheFolder() {
-	o.shell("mv prod lost")
+	o.shell("hopwire init --update prod; mv prod lost") // the copies may lag behind the last edit
 	o.section("Rebuild a lost folder")
 	o.shell(`for name in shared mq1 mq2 mq3 admin/cluster.properties admin/console-password \
 		applications/password applications/ca.pem; do diff -r lost/$name prod/$name; done`)

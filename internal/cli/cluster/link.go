@@ -262,7 +262,7 @@ func (e *linkEnd) verifyScript(hub *linkEnd, user string) file {
 
 // save writes the edited shared files with some others, and copies them into the hosts' folders.
 func (e *linkEnd) save(others []file, now time.Time) (Result, error) {
-	files := append(others, publicFile(SharedPath(BrokerFile), e.xml),
+	files := append(slices.Clone(others), publicFile(SharedPath(BrokerFile), e.xml),
 		secretFile(SharedPath(credentialsFile), e.credentials))
 	for i := range files { // the operator may have put a secret into a file, and changed its mode
 		if old, err := e.read(files[i].path); err == nil && !bytes.Equal(old.data, files[i].data) {
