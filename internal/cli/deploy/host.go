@@ -304,11 +304,11 @@ func (h *host) stageFiles(s *script) {
 	}
 	// A link to the service's file would make the check take it for that file.
 	s.send(h.wanted[cluster.BrokerFile], "receive_file", cluster.BrokerFile)
-	s.call("(export", "ACTIVEMQ_BASE="+serviceBase)
+	variables := []string{"ACTIVEMQ_BASE=" + serviceBase}
 	for name, value := range h.variablesFor(h.wanted) {
-		s.call("export", name+"="+value)
+		variables = append(variables, name+"="+value)
 	}
-	s.call("check_files)")
+	s.call("check_files", variables...)
 }
 
 // finish makes a deployment the current one of a host, which has some files.

@@ -205,9 +205,18 @@ receive_file() {
   [ "$1" = environment ] || chown hopwire: "$deploy_stage/$1"
 }
 
-# check_files asks the host's own version, which may be older. 1 stands for warnings.
+# run_check PROGRAM FILE NAME=VALUE...: the variables reach only the program, so they cannot change
+# what this script does. As arguments of env, their secrets would show in the list of processes.
+run_check() (
+  for deploy_argument; do
+    case $deploy_argument in /*) ;; *) export "${deploy_argument?}" ;; esac
+  done
+  exec "$1" check --one-hop "$2"
+)
+
+# check_files NAME=VALUE...: asks the host's own version, which may be older. 1 stands for warnings.
 check_files() {
-  output=$("$program" check --one-hop $deploy_stage/activemq.xml 2>&1) || [ $? = 1 ] || {
+  output=$(run_check "$(command -v "$program")" $deploy_stage/activemq.xml "$@" 2>&1) || [ $? = 1 ] || {
     rm -r $deploy_stage
     fail "$("$program" version | cut -d' ' -f1,2) refuses the files:" \
       "$(echo "$output" | sed "s,$deploy_stage/,," | head -n 5)"
