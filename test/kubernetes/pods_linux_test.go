@@ -250,9 +250,9 @@ func TestWhatIsNotHandedOverStaysOnTheVolume(t *testing.T) {
 			"/opt/apache-activemq/conf/activemq.xml"}
 		again := sandbox.Start(t, job)
 		again.Await("queue://q: 10 moved")
-		again.Await("stays   queue://q: 1 scheduled message")
-		if again.Wait() != 1 {
-			t.Errorf("exit %d although a scheduled message stays", again.Wait())
+		again.Await("it handed over 1 scheduled message")
+		if again.Wait() != 0 {
+			t.Errorf("exit %d although nothing stays", again.Wait())
 		}
 		expect(t, c.session(0, generated), client.Queue("q"), texts)
 	})
