@@ -214,7 +214,7 @@ func (b *BacklogCount) addSubscribed(d *dest.Destination) {
 	}
 	if d.Queue.Pending() == d.Queue.PagedOut() {
 		for _, x := range d.Bridges {
-			if n := x.(*subscription); !n.hasCapacity() || n.inFlight >= n.window {
+			if n := x.(*subscription); !n.hasCapacity() || n.inFlight >= n.window() {
 				waitsFor(n)
 			}
 		}

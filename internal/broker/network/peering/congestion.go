@@ -54,7 +54,8 @@ func (n *subscription) yields(d *dest.Destination, e *queue.Entry, now time.Dura
 	// The first few of the messages that were taken back make a rival busy, and the rest must not
 	// return to the peer. Beyond a window of them, the subscription takes its share again. It would
 	// otherwise read a whole backlog from the store, only to refuse it.
-	mayBeTakenBack := congestion == network.Blocked && d.Queue.Pending() <= int64(n.window+deepBacklog)
+	mayBeTakenBack := congestion == network.Blocked &&
+		d.Queue.Pending() <= int64(n.window()+deepBacklog)
 	return rival == freeRival || (rival == busyRival && mayBeTakenBack)
 }
 

@@ -32,14 +32,15 @@ type subscription struct {
 	congestible network.Congestible // its Sink, or nil
 
 	// One window covers all its destinations.
-	window        int
-	inFlight      int                // forwarded, or reserved to be forwarded
-	awaitsRelease bool               // its gate has closed for dest.Durable.Hold
-	linkFull      bool               // the bridge takes no more until Settle or Ready
-	lastSettled   time.Duration      // or the first forward after the window was empty; monotonic
-	delayed       []network.Delivery // in flight, but not passed to the bridge yet; see barrier
-	// forwards and answers count its queue messages and the peer's answers to them, and wrap around.
-	forwards, answers uint32
+	inFlight    int                // forwarded, or reserved to be forwarded
+	lastSettled time.Duration      // or the first forward after the window was empty; monotonic
+	delayed     []network.Delivery // in flight, but not passed to the bridge yet; see barrier
+	// The next fields share two words, because a broker can have very many subscriptions.
+	windowSize    int32
+	forwards      uint32 // counts its queue messages, and wraps around
+	answers       uint32 // counts the peer's answers to them, and wraps around
+	awaitsRelease bool   // its gate has closed for dest.Durable.Hold
+	linkFull      bool   // the bridge takes no more until Settle or Ready
 	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
 	byQueue map[message.Destination]int
 
@@ -74,7 +75,8 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 		return message.Errorf(message.Duplicate, "network subscription %s already exists", s.Info.ID)
 	}
 	p.doubts.SaveTimeout(s)
-	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s),
+	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(),
+		windowSize:    int32(p.windowOf(s)),
 		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
 	n.backlog = p.dests.NewBacklog(n.drainBacklog)
 	n.congestible, _ = s.Sink.(network.Congestible)
@@ -386,7 +388,7 @@ func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why stri
 	case strategy.Kind == policy.AbortSlowAck && strategy.MaxTimeSinceLastAck >= 0:
 		slow -= strategy.MaxTimeSinceLastAck
 	case strategy.Kind == policy.AbortSlow && pending &&
-		(!n.hasCapacity() || n.inFlight >= n.window):
+		(!n.hasCapacity() || n.inFlight >= n.window()):
 	default:
 		return d, ""
 	}

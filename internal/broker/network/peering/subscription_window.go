@@ -13,14 +13,16 @@ import (
 const reserveDivisor = 8
 
 // windowIsOpen reports whether the subscription may forward another message of some destination.
-func (n *subscription) windowIsOpen() bool { return n.inFlight < n.window || n.byQueue != nil }
+func (n *subscription) windowIsOpen() bool { return n.inFlight < n.window() || n.byQueue != nil }
 
 // hasRoomFor reports whether the window allows another forward from a queue.
 func (n *subscription) hasRoomFor(queue message.Destination) bool {
-	return n.inFlight < n.window || (n.byQueue != nil && n.byQueue[queue] < n.reserve())
+	return n.inFlight < n.window() || (n.byQueue != nil && n.byQueue[queue] < n.reserve())
 }
 
-func (n *subscription) reserve() int { return max(1, n.window/reserveDivisor) }
+func (n *subscription) window() int { return int(n.windowSize) }
+
+func (n *subscription) reserve() int { return max(1, n.window()/reserveDivisor) }
 
 // countForward adds a forward of a queue to its part of the window, or with -1 removes it.
 func (n *subscription) countForward(queue message.Destination, change int) {
