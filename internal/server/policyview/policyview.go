@@ -101,6 +101,7 @@ func queueValues(e *policy.Entry) []value {
 			or(e.NetworkGroupLease == 0, "not set").or(e.NetworkGroupLease == policy.NoGroupLease, "off"),
 		flag("networkGroupOrder", !e.IgnoresGroupOrder),
 		duration("networkGroupStopWait", e.NetworkGroupStopWait),
+		duration("networkPullWait", e.PullWait()).or(e.PullWait() == 0, "off"),
 		{"pendingQueuePolicy", cursors[e.Cursors.Queue]},
 		flag("sendDuplicateFromStoreToDLQ", e.SendDuplicateFromStoreToDLQ),
 	}
