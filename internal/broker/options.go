@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/plugin"
+	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/broker/virtual"
@@ -112,6 +113,7 @@ type Options struct {
 	Background func(work, done func())
 
 	Scheduler         *policy.Scheduler    // schedulerSupport and redeliveryPlugin
+	JobEncoding       *scheduler.Encoding  // for the jobs that a hand-over moves
 	Statistics        bool                 // statisticsBrokerPlugin
 	TimeStamping      *policy.TimeStamping // timeStampingBrokerPlugin
 	PurgePeriod       time.Duration        // schedulePeriodForDestinationPurge

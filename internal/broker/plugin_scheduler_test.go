@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
+	"hopwire/internal/store/record"
 )
 
 const (
@@ -28,6 +29,7 @@ const (
 // withScheduler returns a change of options that switches the scheduler on and then applies others.
 func withScheduler(more ...func(*Options)) func(*Options) {
 	return func(o *Options) {
+		o.JobEncoding = &scheduler.Encoding{Append: record.AppendJob, Decode: record.DecodeJob}
 		o.Scheduler = &policy.Scheduler{MaxRepeat: 1000}
 		for _, change := range more {
 			change(o)

@@ -52,7 +52,7 @@ func (o *Options) schedulerPlugins() []plugin.Plugin {
 	if o.Scheduler == nil {
 		return []plugin.Plugin{scheduler.Off{}}
 	}
-	s := scheduler.New(o.Scheduler)
+	s := scheduler.New(o.Scheduler, o.JobEncoding)
 	if o.Scheduler.Redelivery == nil {
 		return []plugin.Plugin{s}
 	}

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/bridge/selectorset"
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/failure"
+	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -32,6 +33,7 @@ import (
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/record"
 )
 
 // Broker is a running broker. Its methods may be called from any goroutine.
@@ -248,6 +250,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		return err
 	}
 	o.Background = b.background
+	o.JobEncoding = &scheduler.Encoding{Append: record.AppendJob, Decode: record.DecodeJob}
 	b.setUpSpans(&o)
 	b.group = rungroup.New(context.Background())
 	if err := b.setUpLogins(&o); err != nil {

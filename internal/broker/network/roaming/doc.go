@@ -33,8 +33,8 @@
 //
 // With roamingClients, the same flood carries notices to all brokers (notice.go). Their echo says
 // that a new subscription is known everywhere, or that a request to the scheduler is executed. A
-// removal of jobs is stored for the peers that are away (missed.go). A fetch asks for a message for a
-// consumer that polls (fetch.go).
+// removal of jobs is stored for the peers that are away (missed.go). A fetch asks for a message
+// for a consumer that polls (fetch.go).
 //
 // # The start
 //

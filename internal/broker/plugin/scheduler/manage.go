@@ -95,6 +95,9 @@ func (s *Scheduler) accept(r *request, from ingress.Origin) error {
 	if err := s.checkSpace(r); err != nil {
 		return err
 	}
+	if s.encoding == nil && (r.action == importJob || r.action == exportRecords) {
+		return formatError("this broker does not support %s", r.action)
+	}
 	switch r.action {
 	case importJob:
 		return s.importJob(r, from)

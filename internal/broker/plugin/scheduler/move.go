@@ -12,12 +12,18 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
-	"hopwire/internal/store/record"
 )
 
 // hopwire hand-over moves jobs with three requests, which package network describes. It reads the
 // stored records from the broker that leaves, gives each to another broker, and then removes it.
 // The broker that leaves fires no job meanwhile, and the other recognises a job that it has had.
+
+// Encoding is the store's encoding of a job, in which a job moves. A scheduler without it moves
+// no jobs.
+type Encoding struct {
+	Append func(buf, scratch []byte, job *store.Job) (rec, scratchAfter []byte)
+	Decode func(id store.JobID, rec []byte) (store.Job, error)
+}
 
 // numberProperty is the number in the id of a moved job. No consumer sees the property.
 const numberProperty = "hopwireJobNumber"
@@ -80,7 +86,7 @@ func (s *Scheduler) sendRecord(r *request, job *store.Job) {
 		// As for a queue's messages, the path tells a broker that a message returns and is no resend.
 		m.BrokerPath = message.AppendPath(m.BrokerPath, s.host.ID)
 	}
-	content, _ := record.AppendJob(nil, nil, &moved)
+	content, _ := s.encoding.Append(nil, nil, &moved)
 	id := s.newMessageID()
 	reply := &message.Message{ID: id, Producer: id.Producer, Body: message.BytesBody,
 		Content: slices.Concat(content, m.Properties, m.Content)}
@@ -95,7 +101,7 @@ func (s *Scheduler) importJob(r *request, from ingress.Origin) error {
 	if err := s.checkImporter(from); err != nil {
 		return err
 	}
-	job, key, err := decodeImport(r.m)
+	job, key, err := s.decodeImport(r.m)
 	if err != nil {
 		return err
 	}
@@ -139,10 +145,11 @@ func (s *Scheduler) checkImporter(from ingress.Origin) error {
 }
 
 // decodeImport returns the job of an import, if a scheduler can have written it.
-func decodeImport(request *message.Message) (job store.Job, key journal.MovedJobKey, err error) {
+func (s *Scheduler) decodeImport(request *message.Message,
+) (job store.Job, key journal.MovedJobKey, err error) {
 	value, _ := request.Property(network.JobOriginProperty)
 	origin, _ := value.(string)
-	job, err = record.DecodeJob(0, request.Content)
+	job, err = s.encoding.Decode(0, request.Content)
 	if err != nil || origin == "" {
 		return job, key, formatError("%s has no job that this release can read", importJob)
 	}

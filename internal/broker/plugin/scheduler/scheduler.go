@@ -29,15 +29,16 @@ type Scheduler struct {
 	requests   requests
 	exports    []*request // may have ended; see isHeld
 
+	encoding  *Encoding
 	isLeaving bool // the jobs wait to be moved; see move.go
 
 	pending int  // reads and writes of the current round; 0 between rounds
 	managed bool // the last round served requests
 }
 
-// New creates the scheduler.
-func New(c *policy.Scheduler) *Scheduler {
-	s := &Scheduler{cfg: *c, timetables: map[message.Destination]*timetable{}}
+// New creates the scheduler. encoding may be nil.
+func New(c *policy.Scheduler, encoding *Encoding) *Scheduler {
+	s := &Scheduler{cfg: *c, encoding: encoding, timetables: map[message.Destination]*timetable{}}
 	s.cfg.Zone = cmp.Or(c.Zone, time.UTC)
 	return s
 }
