@@ -37,7 +37,7 @@ func TestTheSiteHasASidebarAndASearchWithoutAServer(t *testing.T) {
 stomp.py nack: Retry with a back-off #report-the-failure
 quorum lost: Troubleshooting #quorum-lost
 split brain: Troubleshooting #split-brain
-change password: A cluster for production #change-a-password
+change password: Maintaining a cluster #change-a-password
 messages stuck: Troubleshooting #messages-are-stuck
 `
 	if err != nil || string(got) != want {
