@@ -85,6 +85,11 @@ func TestANetworkContinuesFromReleasedStores(t *testing.T) {
 	// Broker a held these two for the subscriber on c, in a network durable subscription.
 	c.receive(c.consumer(client.Topic("news"), client.WithDurable("news")), "news 1", "news 2")
 	b.expectQueue("forwarded", "from a")
+	// Until a hears that b's consumer has closed, it may forward the next check's message to b.
+	wait.For(t, wait.Timeout, "the end of b's demand", func() (string, bool) {
+		demands := fmt.Sprintf("%+v", must.Get(a.Status(a.ctx))(t).Bridges[0].Demands)
+		return demands, !strings.Contains(demands, "forwarded")
+	})
 	a.expectQueue("forwarded")
 }
 
