@@ -187,7 +187,7 @@ var forwardingFixes = []fixCase{
 	{message.OtherRoute, "free capacity on their route", played{"",
 		line + "link a->b; link b->c; link a->c prefetch=1; sub c Q as C; run 5s; clog a->c;" +
 			" send a Q n=3; run 1s", "heal a-c; run 5s", 3}},
-	{message.Rerouting, "wait 250 ms", played{"",
+	{message.Rerouting, "wait for the route", played{"",
 		line + "link a->b; link b->c; link a->c; sub c Q as C; run 5s; cut a-c; send a Q n=3; run 50ms",
 		"run 500ms", 3}},
 	{message.GroupElsewhere, "close the group's consumer", played{"",

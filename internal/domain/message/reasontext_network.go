@@ -46,7 +46,9 @@ var forwardingReasons = []ReasonText{
 			" brokers behind this bridge, which is normal in a mesh. On a network durable subscription," +
 			" another one keeps the message."},
 	{Rerouting, "a route is about to open, after another has closed or for a spoke's new queue",
-		"wait 250 ms, or longer on slow links", ""},
+		"wait for the route: usually 250 ms, longer on slow links, and up to a minute after a broker" +
+			" on the way has returned with an empty disk",
+		""},
 	{GroupElsewhere, "the message group may belong to another broker",
 		"free capacity on the route to that broker, close the group's consumer, or wait for the" +
 			" group's earlier messages or for networkGroupLease to pass",
