@@ -220,10 +220,12 @@ complete, and only its owner can read it.
 
 Exit codes: 0 done, 1 failure or unreadable messages, 2 wrong file or user, 3 the broker is not
 running, or the store of the named configuration is in use.`,
-	"report": `The archive has the version, status, findings, history, recent log and settings of each
-selected broker and of the other members of its group, with profiles of the heap, the goroutines and
-the CPU. It has no password and no message body. With --url, the user must be an administrator.
-Whatever a broker cannot supply is listed as missing.
+	"report": `Writes a zip archive that you can attach to a bug report. For each selected broker,
+the archive contains the version, status, findings, history, recent log and settings, and profiles
+of the heap, the goroutines and the CPU. If the broker is in a replicated group, the other members
+are included too. The command lists any part that a broker could not supply.
+
+The archive contains no password and no message body. With --url, log in as an administrator.
 
 Exit codes: 0 written, also with missing parts, 1 failure, 2 the file exists or cannot be created,
 3 no broker answers.`,
@@ -356,22 +358,25 @@ rates. A shorter --since has shorter steps, down to 2 seconds for the last 5 min
     hopwire history orders --since 1h   one queue
     hopwire history --bridge billing    the bridges to broker billing`,
 
-	"members": `Any member shows its view of the group. Of several on this machine, the master is
-asked. Only the master makes changes, one at a time.
+	"members": `Without an action, lists the members of a replicated group, as the selected broker sees
+them. If several members run on this machine, the command asks the master. The following actions
+change the group. The master carries out one change at a time.
 
     hopwire members add 10.0.0.4:61619        it votes as soon as it has caught up
     hopwire members add --learner dr:61619    it keeps a copy, and never votes
     hopwire members promote dr:61619          a learner becomes a voter
     hopwire members remove 10.0.0.2:61619     refused if no running majority would be left
     hopwire members transfer [ADDRESS]        the master hands over, and becomes a slave
-    hopwire members switch dr:61619           the learners get the votes, and the voters learn
+    hopwire members switch dr:61619           learners become voters, and voters learners
     hopwire members recover [--accept-loss]   the majority is lost; found a new group
 
-A switch loses nothing, and a repeated one changes nothing. To switch back, name a member of the
-other site. Without --accept-loss, recover only shows the best copy and its age, and exits with 1.
+switch moves the group to its second site without losing a message, and is safe to repeat. To switch
+back, name a member of the first site. Without --accept-loss, recover only shows the best copy and
+its age, and exits with 1.
 
-Lag counts the committed writes that a member lacks. Behind is the time since it was known to have
-them all. The list exits with 0 whatever it shows; use hopwire health for monitoring.`,
+In the list, lag is the number of committed writes that a member lacks. Behind is the time since the
+member was last known to have every committed write. The list exits with 0 even if members are down,
+so use hopwire health for monitoring.`,
 	"move": `Moves the messages that are waiting in the queue, in their order. Messages that are in
 flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
 in exactly one of the two destinations. A message keeps its JMSMessageID.`,
