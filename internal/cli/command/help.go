@@ -227,8 +227,9 @@ are included too. The command lists any part that a broker could not supply.
 
 The archive contains no password and no message body. With --url, log in as an administrator.
 
-Exit codes: 0 written, also with missing parts, 1 failure, 2 the file exists or cannot be created,
-3 no broker answers.`,
+The exit code is 0 if the archive was written, even if some parts are missing. It is 2 if the
+archive's file already exists or cannot be created, 3 if no broker answers, and 1 for any other
+failure.`,
 	"check": "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
 		" risks. Several files are also checked as a network. Nothing is written and no port is" +
 		" opened.\n\nThe last line is the verdict: served (exit code 0), partly served (1) or" +
