@@ -257,7 +257,7 @@ func TestOnlyAnOperatorConsumesFromABridgesSubscription(t *testing.T) {
 
 // openSession connects an MQTT client whose session never expires.
 func (n *newsroom) openSession(user, clientID string, clean bool) (*durableClient,
-	*sessions.Session, error) {
+	*sessions.Device, error) {
 	c := n.login(user, clientID)
 	s, _, err := c.OpenMQTTSession(sessions.Request{CleanStart: clean, Expiry: sessions.Never,
 		Front: sessions.Front{Detached: func() {}}})

@@ -57,7 +57,7 @@ type Broker struct {
 	retained     *retained.Table
 	cluster      *cluster.Updates
 	inspector    *inspect.Inspector
-	mqtt         *sessions.Table
+	mqtt         *sessions.Devices
 	subscribers  *sessions.Subscribers
 	clientIDs    *clientids.Table
 
@@ -221,10 +221,10 @@ func (b *Broker) createSessions(devices, clients *roaming.Network, o *Options) {
 		Advertise: func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) }}
 	cfg := sessions.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable,
 		LastRun: o.LastRun, RejectsDurables: o.RejectDurableConsumers}
-	b.mqtt = sessions.New(deps, cfg)
+	b.mqtt = sessions.NewDevices(deps, cfg)
 	deps.Network = clients
 	b.subscribers = sessions.NewSubscribers(deps, cfg, b.mqtt)
-	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers.Sessions())
+	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers)
 	b.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
 		if d := c.Durable(); d != nil {
 			b.subscribers.Opened(d, c.Conn())

@@ -98,14 +98,14 @@ func (c *Connection) MayMissTemps() bool {
 }
 
 // ClaimMQTTSession asks the other brokers for the session of the connection's client id; see
-// sessions.Table.Claim.
+// sessions.Devices.Claim.
 func (c *Connection) ClaimMQTTSession(r sessions.Request, ready func()) (waits bool) {
 	return c.conn.CheckOpen(c.conn.ID) == nil && c.b.mqtt.Claim(c.conn, r, ready)
 }
 
 // OpenMQTTSession attaches the connection to the MQTT session of its client id; see
-// sessions.Table.Open.
-func (c *Connection) OpenMQTTSession(r sessions.Request) (*sessions.Session, bool, error) {
+// sessions.Devices.Open.
+func (c *Connection) OpenMQTTSession(r sessions.Request) (*sessions.Device, bool, error) {
 	if err := c.conn.CheckOpen(c.conn.ID); err != nil {
 		return nil, false, err
 	}

@@ -20,7 +20,7 @@ type connection struct {
 	peer     *peer
 	clientID string
 	origin   int64             // marks the client's messages; see originOf
-	state    *sessions.Session // nil before the CONNACK
+	state    *sessions.Device // nil before the CONNACK
 	closing  bool              // no more packets are executed; state must not be used
 	leaving  bool              // DISCONNECT has arrived
 	claiming *claiming         // set while the other brokers are asked for the session

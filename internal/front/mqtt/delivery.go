@@ -134,7 +134,7 @@ func (c *connection) admit(f *delivery) bool {
 	state := resumed
 	delete(o.resumable, key)
 	if state == nil {
-		state = c.state.Begin(key.filter, f.qos, m)
+		state = c.state.PacketIDs.Begin(key.filter, f.qos, m)
 	}
 	o.open++
 	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt()}
@@ -230,7 +230,7 @@ func (c *connection) countDelivered(f *delivery) {
 func (c *connection) acknowledged(p *ackPacket) {
 	f := c.out.sent[p.id]
 	if f == nil {
-		if p.kind == pubRec && p.code < unspecified && !c.state.InFlight(p.id) {
+		if p.kind == pubRec && p.code < unspecified && !c.state.PacketIDs.InFlight(p.id) {
 			c.send(&reply{kind: pubRel, id: p.id, code: idNotFound})
 		} else if p.kind == pubComp {
 			c.state.Completed(p.id)
@@ -245,14 +245,14 @@ func (c *connection) acknowledged(p *ackPacket) {
 	case p.kind == pubRec && p.code < unspecified:
 		if !released {
 			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From)
-			c.state.Release(f.state)
+			c.state.PacketIDs.Release(f.state)
 			c.client.Acknowledge(f.receipt, nil)
 		}
 		c.sendPubRel(p.id)
 	default:
 		delete(c.out.sent, p.id)
 		c.out.open--
-		c.state.Finish(f.state)
+		c.state.PacketIDs.Finish(f.state)
 		if !released {
 			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From)
 			c.client.Acknowledge(f.receipt, nil)
@@ -271,7 +271,7 @@ func (c *connection) sendPubRel(id uint16) {
 // keeps its packet id when the broker dispatches it again. If the message will not be dispatched
 // again, its packet id is released.
 func (c *connection) resumeFlights() {
-	o, all, now := &c.out, c.state.Flights(), c.client.Loop().Wall()
+	o, all, now := &c.out, c.state.PacketIDs.Flights(), c.client.Loop().Wall()
 	if len(all) == 0 {
 		return
 	}
@@ -282,9 +282,9 @@ func (c *connection) resumeFlights() {
 			(f.Expiration == 0 || now < f.Expiration):
 			o.resumable[flightKey{f.Filter, f.Message}] = f
 		case f.QoS == 1:
-			c.state.Finish(f)
+			c.state.PacketIDs.Finish(f)
 		default:
-			c.state.Release(f)
+			c.state.PacketIDs.Release(f)
 			o.open++
 			o.sent[f.ID] = &inFlight{ID: f.ID, state: f}
 			c.sendPubRel(f.ID)

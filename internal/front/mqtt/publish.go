@@ -56,7 +56,7 @@ func (c *connection) publish(p *publishPacket) {
 		switch {
 		case err == nil:
 			c.answer(a, nil)
-		case a.kind == pubRec && !c.closing && c.state.HasReceived(a.id):
+		case a.kind == pubRec && !c.closing && c.state.PacketIDs.HasReceived(a.id):
 			// The original was accepted and only this retransmission was refused. An error code would make
 			// the client reuse a packet id that the session still holds.
 			c.state.WhenStored(func() { c.answer(a, nil) })
@@ -77,10 +77,10 @@ func (c *connection) publish(p *publishPacket) {
 	}
 	state, id := c.state, p.id
 	if !p.dup {
-		state.Reuse(id)
+		state.PacketIDs.Reuse(id)
 	}
 	c.client.Execute(message.ConditionalSend{Message: p.message,
-		Accept: func() bool { return state.Receive(id) }}, done)
+		Accept: func() bool { return state.PacketIDs.Receive(id) }}, done)
 }
 
 // answer records the result of a PUBLISH, and sends the answers that are due.
@@ -120,10 +120,10 @@ func (c *connection) answer(a *answer, refused *refusal) {
 // release executes a PUBREL.
 func (c *connection) release(id uint16) {
 	r := &reply{kind: pubComp, id: id}
-	if !c.state.HasReceived(id) {
+	if !c.state.PacketIDs.HasReceived(id) {
 		r.code = idNotFound
 	}
 	delete(c.in.unreleased, id)
-	c.state.Forget(id)
+	c.state.PacketIDs.Forget(id)
 	c.state.WhenStored(func() { c.send(r) })
 }

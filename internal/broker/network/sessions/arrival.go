@@ -1,7 +1,6 @@
 package sessions
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -28,12 +27,11 @@ const (
 	copyPoll = 100 * time.Millisecond
 	// drainPoll is how often a part that is being drained looks whether its messages have expired.
 	drainPoll = time.Second
-	// someStamp is the least value of lineage.Merged after a merge. A native session has no stamp.
-	someStamp roaming.Stamp = 1
 )
 
 // arrival is the state of a session that takes messages from its earlier brokers.
 type arrival struct {
+	s       *session
 	since   time.Duration
 	holders map[message.BrokerID]roaming.Route // the brokers that have made offers
 	end     loop.Timer                         // forgets what the successors have had
@@ -50,296 +48,22 @@ type arrival struct {
 	draining   []*dest.Durable // if it is on this broker
 }
 
-// takeOver makes a session that has just got its connection the successor of all others. resumed
-// says whether it existed before. The result is the Session Present flag.
-func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
-	h := &s.header
-	before := h.lineage
-	offers := s.usableOffers(x)
-	s.mergeEnded(offers...)
-	s.dropPresumed(offers...)
-	own := &offer{Stamp: h.Stamp, Taken: h.Taken}
-	// The session's own state competes with the offers by its stamp.
-	hasBeenElsewhere := len(offers) > 0 || h.left()
-	if resumed && hasBeenElsewhere {
-		s.describe(own)
-		offers = append(offers, own)
+// arrive returns the session's arrival, and begins one if there is none.
+func (s *session) arrive() *arrival {
+	if s.arrival == nil {
+		s.arrival = &arrival{s: s, since: s.t.rt.Mono(), holders: map[message.BrokerID]roaming.Route{}}
 	}
-	h.Login = x.Login
-	h.Stamp = x.Stamp
-	h.Born = x.Born
-	h.Native = x.Native
-	h.Pinned = x.pinned
-	h.ApartUntil = max(h.ApartUntil, s.t.twins[x.ClientID])
-	h.Follows = 0
-	h.Taken = false
-	if !resumed && s.t.network.Joined() {
-		h.Created = s.t.rt.Wall()
-	}
-	s.since = s.t.rt.Mono()
-	s.heard = s.t.rt.Mono()
-	s.probe = nil
-	s.unfinished = nil
-	loop.Stop(&s.asking)
-	if before.left() {
-		s.announceAll()
-	}
-	defer s.scatterPacketIDs()
-	if len(offers) == 0 {
-		s.resumeArrival(nil)
-		return resumed
-	}
-	slices.SortStableFunc(offers, compareOffers)
-	latest := offers[len(offers)-1]
-	if latest == own && !before.left() {
-		// The client was here last. The others are older copies, whose messages have no place in the
-		// order any more.
-		for _, o := range offers[:len(offers)-1] {
-			s.merge(o)
-		}
-		s.resumeArrival(offers)
-		return true
-	}
-	s.endMove()
-	s.inherit(offers, own, &before)
-	s.arrive()
-	s.resumeArrival(offers)
-	// If the latest offer is taken, its successor cannot be reached. The client must then forget the
-	// packet ids that are not known here, and repeat the subscriptions that it has made there.
-	if latest.Taken {
-		return !s.hasQoS2() && !s.lacksListedTopic()
-	}
-	return true
-}
-
-// compareOffers orders offers by age. A stand-in comes before the session whose stamp it has.
-func compareOffers(a, b *offer) int {
-	switch {
-	case a.Stamp != b.Stamp || a.Partial == b.Partial:
-		return cmp.Compare(a.Stamp, b.Stamp)
-	case a.Partial:
-		return -1
-	}
-	return 1
-}
-
-func (s *Session) hasQoS2() bool {
-	return slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool { return sub.QoS == 2 })
-}
-
-// scatterPacketIDs continues at a random packet id. The client may have unreleased ones from a
-// broker that cannot be reached, and would take a message with such an id for a duplicate. merge
-// reserves them once that broker is back.
-func (s *Session) scatterPacketIDs() {
-	inNetwork := s.t.network.Joined() || s.header.Merged != 0
-	if inNetwork && s.hasQoS2() {
-		s.lastID = uint16(s.t.rt.Rand())
-	}
-}
-
-// usableOffers returns the offers of sessions that still exist and that no clean start has ended.
-// It takes the takeoverStreak from all offers.
-func (s *Session) usableOffers(x *claim) (usable []*offer) {
-	s.streak = takeoverStreak{}
-	for _, o := range x.offers {
-		if o.Rounds > 0 {
-			s.streak = takeoverStreak{o.from.Broker(), o.Rounds}
-		}
-		if o.Expiry > 0 && o.Stamp >= x.Born && s.accepts(o) {
-			usable = append(usable, o)
-		}
-	}
-	return usable
-}
-
-// accepts reports whether the bridges' users may read all that an offer and the session have.
-func (s *Session) accepts(o *offer) bool {
-	if s.jms != nil && !s.subscriberAccepts(o) {
-		return false
-	}
-	return !slices.ContainsFunc(slices.Concat(o.Subscriptions, s.Subscriptions()),
-		func(sub *Subscription) bool { return !s.isReadable(sub, o.from) })
-}
-
-// inherit gives the session the state of the last of some offers, and the subscriptions and sources
-// of those that no successor has taken yet. own describes the session itself.
-func (s *Session) inherit(offers []*offer, own *offer, before *lineage) {
-	h, latest := &s.header, offers[len(offers)-1]
-	h.Expiry = latest.Expiry // the session must be stored, whatever its new connection asks for
-	h.Partial = latest.Partial
-	s.save()
-	if latest != own {
-		s.replaceState(latest, own.Taken && !latest.Partial)
-	}
-	var sources []source
-	for _, o := range offers {
-		h.Merged = max(h.Merged, latest.Stamp, someStamp)
-		s.merge(o)
-		// No successor has this older copy among its sources, so its messages go first.
-		unclaimed := !o.Taken && !slices.Contains(latest.Sources, o.Sources[0])
-		if o == latest || unclaimed {
-			sources = append(sources, o.Sources...)
-		}
-	}
-	live := s.t.liveSource()
-	if i := slices.Index(sources, live); i >= 0 { // it has everything that the later ones have
-		sources = sources[:i]
-	}
-	sources = sources[:min(len(sources), maxSources)]
-	for _, sub := range s.durableSubscriptions() {
-		s.makeRoom(sub, before.Stamp)
-		// A frozen part that no offer lists must be drained too.
-		for _, p := range s.subscriptions[sub.Filter].Parts {
-			isListed := slices.ContainsFunc(sources, func(x source) bool {
-				return x.Broker == live.Broker && x.Stamp == p.Stamp
-			})
-			if p.Stamp != livePart && !isListed {
-				sources = append(sources, source{Broker: live.Broker, Stamp: p.Stamp})
-			}
-		}
-	}
-	h.Sources = slices.Concat(sources, []source{live})
-	s.freeze()
-	for _, sub := range s.durableSubscriptions() {
-		s.durable(sub.Durable).Successor = nil
-	}
-}
-
-// replaceState gives the session the subscriptions and packet ids of an offer. If outdated is set,
-// it loses the subscriptions that the offer does not have.
-func (s *Session) replaceState(o *offer, outdated bool) {
-	offered := map[string]bool{}
-	for _, sub := range o.Subscriptions {
-		offered[sub.Filter] = true
-		s.adopt(sub)
-	}
-	for _, sub := range s.Subscriptions() {
-		if outdated && !offered[sub.Filter] {
-			s.remove(sub)
-		}
-	}
-	s.forgetPacketIDs()
-	for _, f := range o.Flights {
-		s.addFlight(f)
-		s.putFlight(f)
-	}
-	for _, id := range o.Received {
-		s.Receive(id)
-	}
-}
-
-// adopt adds another broker's subscription. One that exists keeps the place of its messages.
-func (s *Session) adopt(offered *Subscription) *Subscription {
-	sub := offered.portable()
-	old := s.subscriptions[offered.Filter]
-	if old != nil && old.KeepsOwn() {
-		sub.Topic = old.Topic
-		sub.Durable = old.Durable
-		sub.Queue = old.Queue
-	} else if sub.ownsDurable() {
-		sub.Durable = s.createDurable(sub, false)
-	}
-	if old != nil {
-		sub.Stamp = max(sub.Stamp, old.Stamp)
-		sub.Presumed = min(sub.Presumed, old.Presumed)
-	}
-	s.set(sub)
-	return s.subscriptions[sub.Filter]
-}
-
-// missing returns the subscriptions of an offer that the session lacks and has not ended itself.
-func (s *Session) missing(o *offer) []*Subscription {
-	// The session descends from such an offer, so the client has unsubscribed whatever it lacks.
-	inherited := o.Taken && o.Stamp <= s.header.Merged
-	return slices.DeleteFunc(slices.Clone(o.Subscriptions), func(sub *Subscription) bool {
-		return inherited || s.subscriptions[sub.Filter] != nil
-	})
-}
-
-// merge takes from an offer the missing subscriptions, which it returns, the consumed messages, and
-// the packet ids that the next connection must release.
-func (s *Session) merge(o *offer) (added []*Subscription) {
-	for _, sub := range s.missing(o) {
-		added = append(added, s.adopt(sub))
-	}
-	s.header.Merged = max(s.header.Merged, o.Stamp, someStamp)
-	s.header.Born = max(s.header.Born, o.Born)
-	for _, f := range o.Flights {
-		// Until its PUBREL, the client would take another message with this id for a duplicate.
-		unreleased := f.QoS == 2 && !o.isOwn() && !s.InFlight(f.ID)
-		if unreleased && len(s.flights) < maxFlights {
-			s.lastOrder++
-			reserved := &Flight{ID: f.ID, QoS: f.QoS, Order: s.lastOrder}
-			s.addFlight(reserved)
-			s.Release(reserved)
-		}
-	}
-	s.mergeHistories(o.Consumed)
-	if s.jms != nil && !o.isOwn() {
-		s.jms.forgotten = max(s.jms.forgotten, o.Forgotten)
-	}
-	s.header.Generation = max(s.header.Generation, o.Generation)
-	if !o.Asks { // a released broker ends its session without a word
-		s.continueFrom(o.topics())
-	}
-	return added
-}
-
-// acceptLate handles an offer that comes after the connect. New subscriptions need the rights of
-// the client, so such an offer is left for the next connect if it is offline.
-func (s *Session) acceptLate(o *offer) {
-	h := &s.header
-	if o.Expiry == 0 || o.Stamp >= h.Stamp || !s.accepts(o) {
-		return
-	}
-	if o.Stamp < h.Born { // a clean start has ended that session, which the claim tells its broker
-		s.t.network.Answer(o.from, s.claim())
-		return
-	}
-	if s.jms != nil {
-		o.dropForeignEnds(h.User)
-	}
-	s.dropPresumed(o)
-	s.mergeEnded(o)
-	if sub := s.subscriptions[jmsFilter]; s.jms != nil && sub != nil {
-		s.keepOnly(definitionOf(sub), o)
-		s.endGap(o)
-	}
-	if s.conn == nil && len(s.missing(o)) > 0 {
-		s.unsettle()
-		s.save()
-		return
-	}
-	added := s.merge(o)
-	if s.jms != nil {
-		s.applyOffers(o)
-		s.placeKept(o)
-	}
-	s.unsettle()
-	s.save()
-	s.resumeArrival([]*offer{o})
-	for _, sub := range added {
-		if s.conn != nil {
-			s.front.Added(sub)
-		}
-	}
-}
-
-func (s *Session) arrive() {
-	s.arrival = &arrival{since: s.t.rt.Mono(), holders: map[message.BrokerID]roaming.Route{}}
+	return s.arrival
 }
 
 // resumeArrival answers offers, and goes on with the sources.
-func (s *Session) resumeArrival(offers []*offer) {
+func (s *session) resumeArrival(offers []*offer) {
 	offers = slices.DeleteFunc(slices.Clone(offers), (*offer).isOwn)
 	if s.arrival == nil && len(offers) == 0 {
 		return
 	}
-	if s.arrival == nil {
-		s.arrive()
-	}
-	a := s.arrival
-	s.successors()
+	a := s.arrive()
+	a.successors()
 	for _, o := range offers {
 		a.holders[o.from.Broker()] = o.from
 	}
@@ -349,30 +73,31 @@ func (s *Session) resumeArrival(offers []*offer) {
 				return
 			}
 			for _, o := range offers {
-				s.answer(o)
+				a.answer(o)
 			}
-			s.advance()
+			a.advance()
 		})
 	})
 }
 
 // answer sends the pull for an offer, unless it is that of the first source, which advance pulls.
-func (s *Session) answer(o *offer) {
-	a, sources := s.arrival, s.header.Sources
+func (a *arrival) answer(o *offer) {
+	sources := a.s.header.Sources
 	switch {
 	case len(sources) == 0:
-		s.pull(o.from, &pull{All: true})
+		a.pull(o.from, &pull{All: true})
 	case sources[0].Broker != o.from.Broker():
-		s.pull(o.from, &pull{}) // it is not that broker's turn yet
+		a.pull(o.from, &pull{}) // it is not that broker's turn yet
 	case a.active: // the new offer means that the handover may have stopped
-		s.stopSource()
+		a.stopSource()
 	}
 }
 
 // successors makes the session's durable subscriptions take messages that are handed over, and
 // returns the value of pull.To.
-func (s *Session) successors() map[string]successor {
-	a, all := s.arrival, map[string]successor{}
+func (a *arrival) successors() map[string]successor {
+	s := a.s
+	all := map[string]successor{}
 	for _, sub := range s.Subscriptions() {
 		all[sub.Filter] = successor{}
 		d := s.durable(sub.Durable)
@@ -382,18 +107,19 @@ func (s *Session) successors() map[string]successor {
 		if d.Successor == nil || d.Successor.Key == 0 {
 			key := int64(s.t.rt.Rand()>>1 | 1) // positive, because 0 is no key
 			d.BeginSuccession(key)
-			d.Successor.Consumed(s.historyOf(sub.Filter).Encode())
+			d.Successor.Consumed(s.history.of(sub.Filter).Encode())
 		}
-		all[sub.Filter] = successor{d.Dest.ID, d.Successor.Key, s.definition(sub)}
+		all[sub.Filter] = successor{ID: d.Dest.ID, Key: d.Successor.Key}
 	}
 	loop.Stop(&a.end)
-	a.end = s.t.rt.After(2*s.t.cfg.FollowTimeout, s.endArrival)
+	a.end = s.t.rt.After(2*s.t.cfg.FollowTimeout, a.finish)
 	return all
 }
 
-// endArrival frees the memory of the successors. A broker that still forwards is refused, and makes
+// finish frees the memory of the successors. A broker that still forwards is refused, and makes
 // a new offer.
-func (s *Session) endArrival() {
+func (a *arrival) finish() {
+	s := a.s
 	if len(s.header.Sources) > 0 {
 		return
 	}
@@ -405,19 +131,14 @@ func (s *Session) endArrival() {
 	}
 }
 
-func (s *Session) pull(from roaming.Route, p *pull) {
+func (a *arrival) pull(from roaming.Route, p *pull) {
+	s := a.s
 	p.Stamp = s.header.Stamp
-	p.To = s.successors()
-	if s.jms != nil {
-		p.Forgotten = s.forgottenForPull()
-	}
-	if s.jms != nil && s.jms.gap != nil {
-		p.Gap = s.gapForPull()
-		s.jms.gap.addFollower(from)
-	}
+	p.To = a.successors()
+	s.client.completePull(p, from)
 	p.Ended = map[string]roaming.Stamp{}
 	for filter := range p.To {
-		if stamp := s.ended[filter]; stamp != 0 {
+		if stamp := s.history.ended[filter]; stamp != 0 {
 			p.Ended[filter] = stamp
 		}
 	}
@@ -426,8 +147,9 @@ func (s *Session) pull(from roaming.Route, p *pull) {
 
 // advance starts on the first source. One that cannot be reached is skipped if the client is
 // waiting.
-func (s *Session) advance() {
-	a, h := s.arrival, &s.header
+func (a *arrival) advance() {
+	s := a.s
+	h := &s.header
 	if a.active || len(h.Sources) == 0 {
 		return
 	}
@@ -438,29 +160,30 @@ func (s *Session) advance() {
 	case a.isUnknown && (isKeptElsewhere || next == s.t.liveSource()):
 		// Until they know the subscription, other brokers keep messages that the live part does not get.
 	case next.Broker == s.t.rt.ID:
-		s.drain(next.Stamp)
+		a.drain(next.Stamp)
 	case reached:
 		a.active = true
 		a.number = s.t.rt.Rand()
 		// A frozen source gets nothing more. A live one needs a last pull after the overlap.
 		a.final = next.Stamp != livePart || s.t.rt.Mono() >= a.since+overlap
-		s.pull(from, &pull{Only: &next, Number: a.number})
-		s.awaitProgress()
+		a.pull(from, &pull{Only: &next, Number: a.number})
+		a.awaitProgress()
 	case s.conn != nil, s.t.network.Scope() == roaming.Alone:
-		s.nextSource()
+		a.nextSource()
 	}
 }
 
 // awaitProgress gives up on the first source if its route breaks, or if it sends nothing although
 // its route is free.
-func (s *Session) awaitProgress() {
-	s.arrival.progressAt = s.t.rt.Mono()
-	s.probeSource(idleProbes)
+func (a *arrival) awaitProgress() {
+	a.progressAt = a.s.t.rt.Mono()
+	a.probeSource(idleProbes)
 }
 
 // probeSource waits for a number of further quick probes.
-func (s *Session) probeSource(left int) {
-	a, rt := s.arrival, s.t.rt
+func (a *arrival) probeSource(left int) {
+	s := a.s
+	rt := s.t.rt
 	loop.Stop(&a.timer)
 	a.timer = rt.After(probePause, func() {
 		timer := a.timer
@@ -469,46 +192,45 @@ func (s *Session) probeSource(left int) {
 			switch {
 			case s.arrival != a || a.timer != timer: // another timer means another state
 			case incomplete:
-				s.skipSource()
+				a.skipSource()
 			case rt.Mono()-sentAt > quickProbe && rt.Mono()-a.progressAt < channels.MaxWait:
-				s.probeSource(idleProbes)
+				a.probeSource(idleProbes)
 			case left > 1:
-				s.probeSource(left - 1)
+				a.probeSource(left - 1)
 			default:
 				rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.NoAnswer,
-					Of: s.header.ClientID, Text: "the previous broker of " + s.label() +
+					Of: s.header.ClientID, Text: "the previous broker of " + s.client.label() +
 						" has stopped handing over its messages, which may now arrive out of order"})
-				s.skipSource()
+				a.skipSource()
 			}
 		})
 	})
 }
 
 // skipSource takes the first source for unreachable.
-func (s *Session) skipSource() {
-	delete(s.arrival.holders, s.header.Sources[0].Broker)
-	s.stopSource()
-	s.advance()
+func (a *arrival) skipSource() {
+	delete(a.holders, a.s.header.Sources[0].Broker)
+	a.stopSource()
+	a.advance()
 }
 
-func (s *Session) onProgress(p *progress) {
-	switch a := s.arrival; {
-	case a == nil || a.timer == nil || a.number != p.Number: // it answers an earlier pull
+func (a *arrival) onProgress(p *progress) {
+	switch {
+	case a.timer == nil || a.number != p.Number: // it answers an earlier pull
 	case !p.Done:
-		s.awaitProgress()
+		a.awaitProgress()
 	case a.final:
-		s.nextSource()
+		a.nextSource()
 	default: // pull the same source once more, when the overlap is over
 		loop.Stop(&a.timer)
-		a.timer = s.t.rt.After(max(0, a.since+overlap-s.t.rt.Mono()), func() {
-			s.stopSource()
-			s.advance()
+		a.timer = a.s.t.rt.After(max(0, a.since+overlap-a.s.t.rt.Mono()), func() {
+			a.stopSource()
+			a.advance()
 		})
 	}
 }
 
-func (s *Session) stopSource() {
-	a := s.arrival
+func (a *arrival) stopSource() {
 	loop.Stop(&a.timer)
 	for _, d := range a.draining {
 		d.EndDiversion()
@@ -518,32 +240,33 @@ func (s *Session) stopSource() {
 	a.draining = nil
 }
 
-func (s *Session) nextSource() {
-	a, h := s.arrival, &s.header
-	s.stopSource()
+func (a *arrival) nextSource() {
+	s := a.s
+	h := &s.header
+	a.stopSource()
 	h.Sources = h.Sources[1:]
 	s.save()
-	s.advance()
+	a.advance()
 	if len(h.Sources) == 0 && s.arrival == a {
 		// The order is complete. Whatever the earlier brokers still get may come as it arrives.
 		for _, id := range slices.Sorted(maps.Keys(a.holders)) {
-			s.pull(a.holders[id], &pull{All: true})
+			a.pull(a.holders[id], &pull{All: true})
 		}
 		clear(a.holders)
-		s.t.rt.Soon(s.correctName)
+		s.client.arrived()
 	}
 }
 
 // drain moves the session's parts with a stamp into its durable subscriptions, and deletes each as
 // soon as it is empty. It polls too, because a part also empties when its messages expire.
-func (s *Session) drain(stamp roaming.Stamp) {
-	a := s.arrival
-	s.stopSource()
-	s.successors()
+func (a *arrival) drain(stamp roaming.Stamp) {
+	s := a.s
+	a.stopSource()
+	a.successors()
 	a.active = true
 	again := func(after time.Duration) {
 		loop.Stop(&a.timer)
-		a.timer = s.t.rt.After(after, func() { s.drain(stamp) })
+		a.timer = s.t.rt.After(after, func() { a.drain(stamp) })
 	}
 	copying := false
 	for _, sub := range s.durableSubscriptions() {
@@ -572,6 +295,6 @@ func (s *Session) drain(stamp roaming.Stamp) {
 	case len(a.draining) > 0:
 		again(drainPoll)
 	default:
-		s.nextSource()
+		a.nextSource()
 	}
 }

@@ -57,7 +57,8 @@ func (l *lineage) left() bool            { return l.Follows != 0 }
 func (l *lineage) latest() roaming.Stamp { return max(l.Stamp, l.Follows) }
 func (l *lineage) native() bool          { return !l.left() && (l.Native || l.Stamp == 0) }
 
-// claim is a connect between Table.Claim and Table.Open.
+// claim is a connect between Devices.Claim and Devices.Open, or during
+// Subscribers.Fetch.
 type claim struct {
 	roaming.Claim
 	conn       *conn.Conn
@@ -72,57 +73,8 @@ type claim struct {
 	contested bool          // another broker has said that the session is connected there
 }
 
-func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
-	// This broker has made up the id, and no session will keep it, so no other broker can have it.
-	anonymous := c.ClientID == string(c.ID) && r.Expiry == 0
-	x := &claim{
-		Claim:  roaming.Claim{ClientID: c.ClientID, Login: c.Principal.User, State: roaming.Connecting},
-		conn:   c,
-		pinned: !c.Remote.LinkStealing || anonymous,
-	}
-	if s := t.byClientID[c.ClientID]; s != nil {
-		x.beaten = s.header.latest()
-		x.Born = s.header.Born
-		x.Native = s.header.native()
-	}
-	for _, l := range t.directory.keptListings(x.ClientID, x.Login) {
-		x.beaten = max(x.beaten, l.Stamp)
-	}
-	x.Stamp = t.network.NextStamp(x.beaten)
-	if r.CleanStart {
-		x.Born = x.Stamp
-		x.Native = false
-	}
-	if r.Will != nil {
-		x.Will = roaming.WillTopic(r.Will.Message)
-	}
-	return x
-}
-
-// Roams reports whether a connect may take a session away from another broker.
-func (t *Table) Roams() bool { return t.network.Joined() }
-
-// Claim asks the other brokers to give up the session of a connection that has logged in. If it
-// returns true, Open should wait for ready, which is called in a later event unless the connection
-// closes first.
-func (t *Table) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
-	if !t.network.Joined() || t.isApart(c.ClientID) {
-		return false
-	}
-	x := t.newClaim(c, r)
-	if x.pinned {
-		return false
-	}
-	t.claims[c.ClientID] = x
-	return t.ask(x, func() {
-		if t.claims[c.ClientID] == x { // else the connection has closed, or another has replaced it
-			ready()
-		}
-	})
-}
-
 // ask floods a claim. If it returns true, it calls ready when the other brokers have answered.
-func (t *Table) ask(x *claim, ready func()) (waits bool) {
+func (t *table) ask(x *claim, ready func()) (waits bool) {
 	isCleanStart := x.Born == x.Stamp
 	attempts := 1
 	var echoed func(incomplete bool)
@@ -147,7 +99,7 @@ func (t *Table) ask(x *claim, ready func()) (waits bool) {
 }
 
 // ClientIDs implements roaming.Sessions.
-func (t *Table) ClientIDs() []string {
+func (t *table) ClientIDs() []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(t.byClientID)), maps.Keys(t.claims))
 	all = append(all, t.directory.keptClientIDs()...)
 	slices.Sort(all)
@@ -155,7 +107,7 @@ func (t *Table) ClientIDs() []string {
 }
 
 // ClaimOf implements roaming.Sessions.
-func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
+func (t *table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 	if x := t.claims[clientID]; x != nil {
 		return x.Claim, true
 	}
@@ -179,19 +131,14 @@ func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 }
 
 // roams reports whether the session takes part in the network.
-func (s *Session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.header.ClientID) }
+func (s *session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.header.ClientID) }
 
-func (s *Session) claim() roaming.Claim {
+func (s *session) claim() roaming.Claim {
 	h := &s.header
 	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline, Stamp: h.latest(),
-		Born: h.Born, Native: h.native()}
+		Born: h.Born, Native: h.native(), Will: s.client.willTopic()}
 	if h.Stamp == 0 { // it was stored before sessions had a lineage
 		c.Login = h.User
-	}
-	if s.will != nil {
-		c.Will = roaming.WillTopic(s.will.Message)
-	} else if h.Adopted && !h.left() {
-		c.Will = noConnection
 	}
 	if h.left() {
 		c.State = roaming.Left
@@ -202,20 +149,9 @@ func (s *Session) claim() roaming.Claim {
 	return c
 }
 
-// Heard records that the client has sent a packet.
-func (s *Session) Heard() { s.heard = s.t.rt.Tick }
-
-// Publishes is called with each message of the client, once it has its id.
-func (s *Session) Publishes(m *message.Message) {
-	toWillTopic := s.will != nil && s.will.Message.Destination == m.Destination
-	if toWillTopic && s.t.network.Joined() && s.roams() {
-		roaming.Mark(m, s.claim(), false)
-	}
-}
-
 // sessionFor returns the session that another broker may act on, or nil. The login must be the
 // same, and the bridges' users must be allowed to read all that the session subscribes to.
-func (t *Table) sessionFor(clientID, login string, from roaming.Route) *Session {
+func (t *table) sessionFor(clientID, login string, from roaming.Route) *session {
 	s := t.byClientID[clientID]
 	if s == nil || !s.roams() || s.header.Provisional || s.claim().Login != login {
 		return nil
@@ -223,23 +159,15 @@ func (t *Table) sessionFor(clientID, login string, from roaming.Route) *Session 
 	for _, sub := range s.subscriptions {
 		if !s.isReadable(sub, from) {
 			t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: clientID,
-				Text: s.label() + " does not follow its client to another broker, because the user of a" +
-					" bridge on the way may not read all that it subscribes to"})
+				Text: s.client.label() + " does not follow its client to another broker, because the" +
+					" user of a bridge on the way may not read all that it subscribes to"})
 			return nil
 		}
 	}
 	return s
 }
 
-// label names the session in the log.
-func (s *Session) label() string {
-	if s.jms != nil {
-		return "durable subscription " + s.jms.key.String()
-	}
-	return "the MQTT session of client " + s.header.ClientID
-}
-
-func (s *Session) isReadable(sub *Subscription, from roaming.Route) bool {
+func (s *session) isReadable(sub *Subscription, from roaming.Route) bool {
 	topics := sub.reads()
 	if s.rights != nil {
 		topics = s.rights.Readable(sub.topic())
@@ -247,8 +175,8 @@ func (s *Session) isReadable(sub *Subscription, from roaming.Route) bool {
 	return !slices.ContainsFunc(topics, func(topic string) bool { return !from.MayRead(topic) })
 }
 
-// Claimed implements roaming.Sessions.
-func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
+// noteClaim applies another broker's claim to all but the session itself.
+func (t *table) noteClaim(c *roaming.Claim, from roaming.Route) {
 	if x := t.claims[c.ClientID]; x != nil && x.Login == c.Login {
 		// A connect is under way here. It must outbid all that came before it, but not a rival connect.
 		if c.State != roaming.Connecting {
@@ -260,62 +188,24 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	}
 	t.directory.noteClaim(c, from)
 	t.offerKept(c, from)
-	judge := func() { t.judgeClaim(c, from, answered) }
-	if !t.awaitLastPackets(c, judge) {
-		judge()
-	}
 }
 
-// awaitLastPackets lets an MQTT connection execute its remaining input before a claim replaces it,
-// because the client may have closed it already. If it returns true, it calls done later.
-func (t *Table) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
-	s := t.byClientID[c.ClientID]
-	if !t.isMQTT() || s == nil || s.conn == nil || c.State != roaming.Connecting {
-		return false
-	}
-	isReplaced := s.roams() && s.header.Login == c.Login && s.header.yieldsTo(c)
-	// The rest of the claimant's wait is for a probe and for the offer.
-	return isReplaced && s.conn.AwaitEnd(conn.BeforeReplacing(roaming.AnswerTime/4), done)
-}
-
-// judgeClaim decides what another broker's claim means for the session on this broker.
-func (t *Table) judgeClaim(c *roaming.Claim, from roaming.Route, answered func()) {
+// claimedSession returns the session that must answer another broker's claim. If it returns nil, it
+// has dealt with the claim itself.
+func (t *table) claimedSession(c *roaming.Claim, from roaming.Route, answered func()) *session {
 	s := t.sessionFor(c.ClientID, c.Login, from)
 	if s != nil && t.rt.Evacuating() && t.takesNoPart() {
-		return // the link is about to end, which tells the claimant that a session may be here
+		return nil // the link is about to end, which tells the claimant that a session may be here
 	}
 	if s == nil || t.takesNoPart() {
 		answered()
-		return
+		return nil
 	}
 	// An earlier broker of this session is about to stop catching its late messages.
 	if c.Ending != nil && c.Stamp >= s.header.Born {
 		s.continueFrom(c.Ending.Topics)
 	}
-	switch h := &s.header; {
-	case s.jms != nil && s.conn != nil:
-		s.defend(c, from)
-	case c.State == roaming.Ended:
-		if s.conn == nil && h.latest() <= c.Stamp { // else the client has connected again since
-			s.DropWill()
-			t.end(s)
-		}
-	case c.Native && h.native():
-		// Both sessions are from before sessions could move, when two devices could share an id.
-		t.setApart(c.ClientID)
-		s.send(from, note{Apart: true})
-	case s.suspectsTwin(c, from):
-		s.probeForTwin(c, from, answered)
-		return
-	case h.yieldsTo(c) && s.awaitsCheck(c):
-		s.offerForCheck(from)
-	case h.yieldsTo(c):
-		s.leave(c, from, answered)
-		return
-	case h.mustAnswer(c):
-		t.network.Answer(from, s.claim())
-	}
-	answered()
+	return s
 }
 
 // yieldsTo reports whether a claim is that of the session's successor. A successor that is known
@@ -335,22 +225,8 @@ func (l *lineage) mustAnswer(c *roaming.Claim) bool {
 	return !l.left() && (isOlder || seeksThis)
 }
 
-// closeForSuccessor closes the connection, without its will.
-func (s *Session) closeForSuccessor() {
-	s.DropWill()
-	c := s.conn
-	if c == nil {
-		return
-	}
-	text := "client " + c.ClientID + " has connected to another broker, which replaces its" +
-		" connection at " + c.Remote.Address + " (followDevices)"
-	c.Out.Send(&message.ConnectionError{Exception: message.Exception(
-		message.Errorf(message.InvalidClientID, "Broker: %s - %s", s.t.rt.Name, text))})
-	c.CloseFor(message.LinkStolen, text)
-}
-
 // announceEnd ends what an expiring session has left behind on other brokers.
-func (s *Session) announceEnd() {
+func (s *session) announceEnd() {
 	hasMovedHere := s.header.Merged != 0 && !s.header.left()
 	if hasMovedHere && s.roams() {
 		c := s.claim()

@@ -38,6 +38,7 @@ type Handovers interface {
 
 // departure is the state of a session that has left.
 type departure struct {
+	s        *session
 	pull     *pull // the latest, or nil
 	to       roaming.Route
 	stops    map[*dest.Durable]func()
@@ -56,19 +57,10 @@ type departure struct {
 	wasCurrent bool // a successor has had all its messages, and no handover has failed since
 }
 
-// leave gives the session up to a later connection on another broker.
-func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
+// leave gives a session without a connection up to a later connection on another broker, and
+// returns the offer for that broker.
+func (s *session) leave(c *roaming.Claim) *offer {
 	t, h := s.t, &s.header
-	o := &offer{Stamp: h.Stamp, Born: h.Born, Taken: h.Taken, Rounds: s.nextRound(to)}
-	s.closeForSuccessor()
-	// The session ends with its connection, or the client has asked for a clean start since. The
-	// offer is then empty, and only continues the takeoverStreak.
-	if h.Expiry == 0 || h.Stamp < c.Born {
-		s.send(to, note{Offer: o})
-		t.end(s)
-		answered()
-		return
-	}
 	if c.Stamp > h.Follows { // a new successor; the known one only needs the offer again
 		hadLeft := h.left()
 		wasCurrent := !hadLeft || s.departure.wasCurrent
@@ -76,7 +68,7 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		h.Follows = c.Stamp
 		h.OfflineSince = t.rt.Wall()
 		if !hadLeft {
-			s.noteLeaving(c)
+			h.LeftAt = t.rt.Wall()
 		}
 		s.save()
 		s.depart()
@@ -89,45 +81,27 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		}
 	}
 	s.departure.answered = true
+	o := &offer{Stamp: h.Stamp, Born: h.Born, Taken: h.Taken}
 	s.describe(o)
-	send := func() {
-		hasHistory := len(o.Consumed) > 0 || len(o.Ended) > 0
-		if whole := s.send(to, note{Offer: o}); !whole && hasHistory {
-			// A released broker ignores fragments, but can do with less.
-			o.Consumed = nil
-			o.Ended = nil
-			s.send(to, note{Offer: o})
-		}
-		answered()
-	}
-	// The successor would confirm messages that a crash can still lose, or drop those of a commit
-	// that a crash can still undo.
-	if len(o.Received) > 0 || s.jms != nil {
-		s.WhenStored(send)
-	} else {
-		send()
-	}
+	return o
 }
 
-func (s *Session) noteLeaving(c *roaming.Claim) {
-	s.header.LeftAt = s.t.rt.Wall()
-	// A successor that has subscribed before this claim may have got the same messages directly.
-	if s.jms == nil || c.State != roaming.Connecting || s.jms.contested {
-		return
-	}
-	for _, sub := range s.durableSubscriptions() {
-		// A part has copies of messages that the successor gets from an earlier source.
-		if d := s.durable(sub.Durable); d != nil {
-			d.SubscriberLeft()
-		}
+// sendOffer sends the result of leave.
+func (s *session) sendOffer(o *offer, to roaming.Route) {
+	hasHistory := len(o.Consumed) > 0 || len(o.Ended) > 0
+	if whole := s.send(to, note{Offer: o}); !whole && hasHistory {
+		// A released broker ignores fragments, but can do with less.
+		o.Consumed = nil
+		o.Ended = nil
+		s.send(to, note{Offer: o})
 	}
 }
 
 // depart puts the session into the state "left", in which it takes no handovers itself.
-func (s *Session) depart() {
-	s.departure = &departure{search: firstSearch, expectsPull: true}
-	loop.Stop(&s.asking)
-	s.stopForwarding()
+func (s *session) depart() {
+	s.departure = &departure{s: s, search: firstSearch, expectsPull: true}
+	loop.Stop(&s.history.asking)
+	s.departure.stopForwarding()
 	for _, sub := range s.durableSubscriptions() {
 		if d := s.durable(sub.Durable); d != nil {
 			d.Successor = nil
@@ -136,25 +110,17 @@ func (s *Session) depart() {
 }
 
 // describe fills an offer with the session's state.
-func (s *Session) describe(o *offer) {
+func (s *session) describe(o *offer) {
 	o.Expiry = s.header.Expiry
-	o.Flights = s.Flights()[max(0, len(s.flights)-maxFlights):]
-	o.Received = slices.Sorted(maps.Keys(s.received))
 	o.Consumed = map[string][2][]byte{}
-	for filter, h := range s.histories {
+	for filter, h := range s.history.consumed {
 		o.Consumed[filter] = h.Encode()
 	}
-	o.Ended = maps.Clone(s.ended)
+	o.Ended = maps.Clone(s.history.ended)
 	o.Generation = s.header.Generation
 	o.Asks = true
 	o.Partial = s.header.Partial
-	if s.jms != nil {
-		o.User = s.header.User
-		o.Marks = true
-		o.Marked = s.markedMessages().Encode()
-		o.Gap = s.gapForPull()
-		o.Forgotten = max(s.jms.restored, s.jms.forgotten)
-	}
+	s.client.completeOffer(o)
 	for _, sub := range s.Subscriptions() {
 		o.Subscriptions = append(o.Subscriptions, sub.portable())
 	}
@@ -178,19 +144,18 @@ func (s *Subscription) portable() *Subscription {
 }
 
 // stopForwarding ends the handovers, and starts the search for the successor and the expiry.
-func (s *Session) stopForwarding() {
-	d := s.departure
-	s.stopHandovers()
+func (d *departure) stopForwarding() {
+	s := d.s
+	d.stopHandovers()
 	d.isEnding = false
 	s.freeze()
 	s.t.scheduleExpiry(s)
 	d.pull = nil
 	d.wasCurrent = false
-	s.searchLater()
+	d.searchLater()
 }
 
-func (s *Session) stopHandovers() {
-	d := s.departure
+func (d *departure) stopHandovers() {
 	for _, durable := range slices.SortedFunc(maps.Keys(d.stops), byNumber) {
 		d.stops[durable]()
 	}
@@ -200,8 +165,8 @@ func (s *Session) stopHandovers() {
 
 func byNumber(a, b *dest.Durable) int { return int(a.Number()) - int(b.Number()) }
 
-func (s *Session) searchLater() {
-	d := s.departure
+func (d *departure) searchLater() {
+	s := d.s
 	loop.Stop(&d.timer)
 	d.timer = s.t.rt.After(d.search, func() {
 		// A successor answers the first search. An absent one must not keep messages from expiring.
@@ -211,30 +176,33 @@ func (s *Session) searchLater() {
 		}
 		d.search = min(2*d.search, lastSearch)
 		s.t.network.Flood(s.claim(), nil)
-		s.searchLater()
+		d.searchLater()
 		s.endIfUnused()
-		s.endIfSuperseded()
+		d.endIfSuperseded()
 	})
 }
 
 // awaitsRetries reports whether the redeliveryPlugin may still return a message to the session.
-func (s *Session) awaitsRetries() bool {
+func (d *departure) awaitsRetries() bool {
+	s := d.s
 	return s.t.rt.Wall() < s.header.KeepUntil && !s.t.dests.HavePostponedReturned()
 }
 
 // endIfSuperseded ends an empty session that has left, on a broker whose setting has been removed.
-func (s *Session) endIfSuperseded() {
+func (d *departure) endIfSuperseded() {
+	s := d.s
 	isCurrent := s.t.byClientID[s.header.ClientID] == s
-	mayEnd := s.header.Taken && s.isEmpty() && !s.awaitsRetries()
+	mayEnd := s.header.Taken && s.isEmpty() && !d.awaitsRetries()
 	if s.t.network.Scope() == roaming.Alone && isCurrent && mayEnd && !s.t.rt.Stopping() {
 		s.t.end(s)
 	}
 }
 
 // onPull starts the handovers that the successor asks for.
-func (s *Session) onPull(p *pull, from roaming.Route) {
-	d, h := s.departure, &s.header
-	if d == nil || p.Stamp != h.Follows { // the client has returned, or moved on, since the offer
+func (d *departure) onPull(p *pull, from roaming.Route) {
+	s := d.s
+	h := &s.header
+	if p.Stamp != h.Follows { // the client has moved on since the offer
 		return
 	}
 	if d.asked && d.pull != nil && p.All {
@@ -244,7 +212,7 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	}
 	d.asked = false
 	if d.isRedirectedBy(p, from) {
-		s.stopForwarding()
+		d.stopForwarding()
 	}
 	wasForwardingAll := d.pull != nil && d.pull.All
 	d.pull = p
@@ -252,44 +220,42 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	d.due = map[*dest.Durable]int64{}
 	h.Taken = true
 	h.OfflineSince = s.t.rt.Wall()
-	s.settle() // the successor has stored the history
-	s.histories = nil
-	s.forgetPacketIDs()
+	s.history.settle() // the successor has stored the history
+	s.history.consumed = nil
 	s.save()
 	loop.Stop(&s.expiry)
 	d.expectsPull = true
 	s.freeze()
-	if s.jms != nil {
-		s.followGap(p)
-	}
+	s.client.pulled(p)
 	for _, sub := range s.Subscriptions() {
 		to, wanted := p.To[sub.Filter]
 		// The client has unsubscribed since. If it has subscribed again, that is a new subscription.
-		isReplaced := to.Definition != "" && to.Definition != s.definition(sub)
+		isReplaced := to.Definition != "" && to.Definition != definitionOf(sub)
 		if !wanted || isReplaced || sub.Stamp < p.Ended[sub.Filter] {
 			s.remove(sub)
-		} else if sub.ownsDurable() && to.ID != 0 && !s.handOver(sub, to) {
-			s.handoverFailed()
+		} else if sub.ownsDurable() && to.ID != 0 && !d.handOver(sub, to) {
+			d.handoverFailed()
 			return
 		}
 	}
 	if !p.All {
 		// Another pull must follow. It can be lost, so the session goes on looking for its successor.
 		s.t.scheduleExpiry(s)
-		s.searchLater()
-		s.reportProgress()
-		s.awaitCopies()
-	} else if s.hasOutstayed() {
-		s.endWhenEmpty()
+		d.searchLater()
+		d.reportProgress()
+		d.awaitCopies()
+	} else if d.hasOutstayed() {
+		d.endWhenEmpty()
 	} else if !wasForwardingAll { // a repeated pull must not put off the end
-		s.endAfter(s.t.cfg.FollowTimeout-s.t.endGap(), firstEcho)
+		d.endAfter(s.t.cfg.FollowTimeout-s.t.endGap(), firstEcho)
 	}
 	d.wasCurrent = d.wasCurrent || s.isEmpty()
 }
 
 // hasOutstayed reports whether a broker in its last run has forwarded a session for long enough.
 // That time does not begin anew with each successor, because the client may move every few seconds.
-func (s *Session) hasOutstayed() bool {
+func (d *departure) hasOutstayed() bool {
+	s := d.s
 	rt, wait := s.t.rt, s.t.cfg.FollowTimeout
 	hasLeftLongAgo := rt.Wall()-s.header.LeftAt >= wait.Milliseconds()
 	return s.t.cfg.LastRun && rt.Mono()-rt.Started >= wait && hasLeftLongAgo
@@ -303,27 +269,16 @@ func (d *departure) isRedirectedBy(p *pull, from roaming.Route) bool {
 	return !slices.Equal(d.to.Path, from.Path) || !maps.Equal(d.pull.To, p.To)
 }
 
-// isEmpty reports whether the session's durable subscriptions have no messages.
-func (s *Session) isEmpty() bool {
-	for _, sub := range s.durableSubscriptions() {
-		all, _ := s.durablesOf(sub)
-		if slices.ContainsFunc(all, func(d *dest.Durable) bool { return !isDrained(d) }) {
-			return false
-		}
-	}
-	return true
-}
-
 // handOver starts the handovers of one subscription, and reports whether it could.
-func (s *Session) handOver(sub *Subscription, to successor) bool {
-	d := s.departure
+func (d *departure) handOver(sub *Subscription, to successor) bool {
+	s := d.s
 	all, stamps := s.durablesOf(sub)
 	for i, durable := range all {
 		// A filter that was subscribed while the session was arriving has no live part. Its Durable
 		// gets what is published, but the offer lists it among the frozen ones.
 		isMain := durable.Key.Name == sub.Durable
 		only := d.pull.Only
-		if only != nil && only.Kept && s.jms == nil { // a stand-in shares its stamp with that source
+		if only != nil && only.Kept { // a stand-in may share its stamp with that source
 			isMain = false
 		}
 		awaited := only != nil && (only.Stamp == stamps[i] || (isMain && only.Stamp == s.header.Stamp))
@@ -338,7 +293,7 @@ func (s *Session) handOver(sub *Subscription, to successor) bool {
 			continue
 		}
 		stop, err := s.t.handovers.HandOver(durable, s.t.network, d.to.Path, to.ID, to.Key,
-			func(err error) { s.settled(durable, err) })
+			func(err error) { d.settled(durable, err) })
 		if err != nil {
 			return false
 		}
@@ -348,10 +303,9 @@ func (s *Session) handOver(sub *Subscription, to successor) bool {
 }
 
 // settled handles the successor's answer to one message.
-func (s *Session) settled(durable *dest.Durable, err error) {
-	d := s.departure
+func (d *departure) settled(durable *dest.Durable, err error) {
 	if err != nil {
-		s.handoverFailed()
+		d.handoverFailed()
 		return
 	}
 	d.search = firstSearch
@@ -363,20 +317,20 @@ func (s *Session) settled(durable *dest.Durable, err error) {
 	if left == 1 || isDrained(durable) { // messages that expire are never settled
 		delete(d.due, durable)
 	}
-	s.reportProgress()
+	d.reportProgress()
 }
 
 // handoverFailed lets the successor go on without the messages, which follow later.
-func (s *Session) handoverFailed() {
-	clear(s.departure.due)
-	s.reportProgress()
-	s.header.OfflineSince = s.t.rt.Wall()
-	s.stopForwarding()
+func (d *departure) handoverFailed() {
+	clear(d.due)
+	d.reportProgress()
+	d.s.header.OfflineSince = d.s.t.rt.Wall()
+	d.stopForwarding()
 }
 
 // reportProgress keeps the successor waiting for the source that it has pulled, or releases it.
-func (s *Session) reportProgress() {
-	d := s.departure
+func (d *departure) reportProgress() {
+	s := d.s
 	now := s.t.rt.Mono()
 	done := len(d.due) == 0
 	tooSoon := !done && now < d.reported+progressInterval
@@ -389,7 +343,7 @@ func (s *Session) reportProgress() {
 	s.send(d.to, note{Progress: &progress{Number: d.pull.Number, Done: done}})
 }
 
-func (t *Table) endGap() time.Duration { return min(endGap, t.cfg.FollowTimeout/2) }
+func (t *table) endGap() time.Duration { return min(endGap, t.cfg.FollowTimeout/2) }
 
 // endEcho is one of the two echoes that precede the end of a session; see endGap.
 type endEcho int
@@ -402,8 +356,8 @@ const (
 // endAfter asks after a time whether any broker still has messages on their way here, and ends the
 // session if none has at the second echo. A session with a queue stays, because a virtual topic
 // feeds only the queues that exist.
-func (s *Session) endAfter(wait time.Duration, echo endEcho) {
-	d := s.departure
+func (d *departure) endAfter(wait time.Duration, echo endEcho) {
+	s := d.s
 	loop.Stop(&d.timer)
 	hasQueue := func(x *Subscription) bool { return x.Queue != "" }
 	if !s.t.cfg.LastRun && slices.ContainsFunc(s.Subscriptions(), hasQueue) {
@@ -415,19 +369,19 @@ func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 			switch {
 			case d.timer != timer || s.t.rt.Stopping(): // another timer means another state
 			case !d.answered: // the successor cannot be reached, or has moved on
-				s.handoverFailed()
-			case !s.t.cfg.LastRun && (incomplete || s.t.directory.lostRelayWithin(s.ending().Age)):
-				s.endAfter(s.t.cfg.FollowTimeout, firstEcho)
+				d.handoverFailed()
+			case !s.t.cfg.LastRun && (incomplete || s.t.directory.lostRelayWithin(d.ending().Age)):
+				d.endAfter(s.t.cfg.FollowTimeout, firstEcho)
 			case echo == firstEcho:
-				s.endAfter(s.t.endGap(), secondEcho)
+				d.endAfter(s.t.endGap(), secondEcho)
 			default:
-				s.endWhenEmpty()
+				d.endWhenEmpty()
 			}
 		}
 		d.asked = true
 		d.answered = false
 		c := s.claim()
-		c.Ending = s.ending()
+		c.Ending = d.ending()
 		if !s.t.network.Flood(c, echoed) {
 			echoed(true) // no broker can be asked, so the echo is incomplete
 		}
@@ -435,17 +389,17 @@ func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 }
 
 // endWhenEmpty stops collecting messages, and ends the session once the last have followed.
-func (s *Session) endWhenEmpty() {
-	d := s.departure
+func (d *departure) endWhenEmpty() {
+	s := d.s
 	d.isEnding = true
 	s.freeze()
-	if s.t.rt.Stopping() || !s.isEmpty() || s.awaitsRetries() {
+	if s.t.rt.Stopping() || !s.isEmpty() || d.awaitsRetries() {
 		wait := s.t.endGap()
 		if s.t.cfg.LastRun {
 			wait = copyPoll
 		}
 		loop.Stop(&d.timer)
-		d.timer = s.t.rt.After(wait, s.endWhenEmpty)
+		d.timer = s.t.rt.After(wait, d.endWhenEmpty)
 		return
 	}
 	for _, sub := range s.subscriptions {
@@ -455,34 +409,47 @@ func (s *Session) endWhenEmpty() {
 	s.t.end(s)
 }
 
+// awaitCopies keeps the successor waiting while kept messages are still being read from the store.
+func (d *departure) awaitCopies() {
+	isCopying := func(x *dest.Durable) bool { return x.Copying }
+	if d.copyTimer != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(d.due)), isCopying) {
+		return
+	}
+	d.copyTimer = d.s.t.rt.After(copyPoll, func() {
+		d.copyTimer = nil
+		if d.s.departure != d || len(d.due) == 0 {
+			return
+		}
+		maps.DeleteFunc(d.due, func(x *dest.Durable, _ int64) bool { return isDrained(x) })
+		d.reportProgress()
+		d.awaitCopies()
+	})
+}
+
+// ending returns what a session that has left asks about before it ends.
+func (d *departure) ending() *roaming.Ending {
+	s := d.s
+	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
+	e := &roaming.Ending{Age: max(0, age)}
+	for _, sub := range s.Subscriptions() {
+		if sub.Durable != "" {
+			e.Topics = append(e.Topics, sub.Topic)
+		}
+	}
+	return e
+}
+
 // endMove stops the session's timers and handovers in both directions.
-func (s *Session) endMove() {
+func (s *session) endMove() {
 	if d := s.departure; d != nil {
-		s.stopHandovers()
+		d.stopHandovers()
 		loop.Stop(&d.timer)
 	}
 	if a := s.arrival; a != nil {
-		s.stopSource()
+		a.stopSource()
 		loop.Stop(&a.end)
 	}
 	loop.Stop(&s.telling)
 	s.arrival = nil
 	s.departure = nil
-}
-
-// restoreMove continues a move after a restart.
-func (s *Session) restoreMove() {
-	if s.header.Unsettled {
-		s.askLater()
-	}
-	if s.header.left() {
-		s.depart()
-	} else if len(s.header.Sources) > 0 {
-		s.freeze()
-		s.repeatCopies()
-		s.arrive()
-		s.advance()
-	} else if s.jms != nil {
-		s.t.rt.Soon(s.correctName)
-	}
 }

@@ -30,7 +30,7 @@ const (
 // directory is the durable subscriptions of the neighbours' sessions. It is needed when a neighbour
 // cannot be asked: it says whose messages this broker keeps for that neighbour.
 type directory struct {
-	t          *Table
+	t          *table
 	peers      map[message.BrokerID]*peerEntry
 	byClientID map[string]map[listingKey]*listing
 	count      int
@@ -45,7 +45,7 @@ type directory struct {
 	// sibling is the directory of the broker's other table. Both share network durable subscriptions.
 	sibling *directory
 
-	// These let neighbours see that the store is an older one; see subscriber_restore.go.
+	// These let neighbours see that the store is an older one; see directory_restore.go.
 	run       uint64        // random
 	stored    roaming.Stamp // the highest that the store has had at the start
 	erased    roaming.Stamp // the highest that may be in no session's record
@@ -55,7 +55,7 @@ type directory struct {
 	wasEmptied bool
 }
 
-func newDirectory(t *Table) directory {
+func newDirectory(t *table) directory {
 	return directory{t: t, peers: map[message.BrokerID]*peerEntry{},
 		byClientID: map[string]map[listingKey]*listing{},
 		review: spareReview{due: map[message.BrokerID]bool{},
@@ -146,7 +146,8 @@ type holds struct {
 	User       string        `json:"user,omitempty"`  // as in offer
 	Owner      string        `json:"owner,omitempty"` // as in offer
 	Device     deviceHolds   `json:"device,omitzero"`
-	// Announced is subscriber.announced. A crash may lose a later Stamp, and is no restore.
+	// Announced is session.announced, for Subscribers.
+	// A crash may lose a later Stamp, and is no restore.
 	Announced roaming.Stamp `json:"announced,omitempty"`
 }
 
@@ -165,13 +166,11 @@ type listMark struct {
 }
 
 // announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
-func (s *Session) announce(sub *Subscription) {
+func (s *session) announce(sub *Subscription) {
 	if sub.Durable == "" || s.header.Pinned {
 		return
 	}
-	if s.jms != nil {
-		s.jms.announced = s.header.Stamp
-	}
+	s.announced = s.header.Stamp
 	if d := &s.t.directory; !d.active {
 		d.activate()
 	} else if s.t.network.Joined() {
@@ -186,34 +185,31 @@ func (d *directory) activate() {
 	}
 }
 
-func (s *Session) announceAll() {
+func (s *session) announceAll() {
 	for _, sub := range s.Subscriptions() {
 		s.announce(sub)
 	}
 }
 
 // announceChange is for a change of the header that only the listings of roamingClients show.
-func (s *Session) announceChange() {
+func (s *session) announceChange() {
 	if s.t.outlivesBrokers() {
 		s.announceAll()
 	}
 }
 
-func (s *Session) holdsNote(sub *Subscription) []byte {
+func (s *session) holdsNote(sub *Subscription) []byte {
 	h := &s.header
 	x := &holds{Topic: sub.Topic, Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
 		Gone: s.subscriptions[sub.Filter] == nil}
-	mayContinue := s.jms != nil || (h.Expiry > 0 && !h.Provisional)
+	mayContinue := h.Expiry > 0 && !h.Provisional
 	if s.t.outlivesBrokers() && !x.Gone && mayContinue {
 		x.Subscribed = max(sub.Stamp, someStamp)
 		x.Selector = sub.Selector
 		x.NoLocal = sub.NoLocal
 		x.User = h.User
 		x.Owner = s.encodedOwner(sub)
-		x.Device = s.deviceHolds(sub)
-		if s.jms != nil {
-			x.Announced = s.jms.announced
-		}
+		s.client.completeListing(x, sub)
 	}
 	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
 }
@@ -227,7 +223,7 @@ func (s *Subscription) group() string {
 }
 
 // LinksChanged implements roaming.Sessions.
-func (t *Table) LinksChanged(peer message.BrokerID) {
+func (t *table) LinksChanged(peer message.BrokerID) {
 	d := &t.directory
 	if t.rt.Stopping() || !d.active {
 		return
@@ -356,7 +352,7 @@ func (d *directory) sendSlice() {
 }
 
 // listSession does nothing for a session that has ended meanwhile, which is nil.
-func (d *directory) listSession(peer message.BrokerID, s *Session) {
+func (d *directory) listSession(peer message.BrokerID, s *session) {
 	if s == nil || s.header.Pinned {
 		return
 	}
@@ -376,9 +372,6 @@ func (d *directory) peer(id message.BrokerID) *peerEntry {
 
 // noted handles a note with Holds, List or Synced, and reports whether it is valid.
 func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
-	if d.t.isMQTT() && !d.t.outlivesBrokers() { // the neighbour may have the setting
-		n.stripListing()
-	}
 	switch {
 	case len(from.Path) != 1:
 		return false
@@ -387,7 +380,7 @@ func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
 		d.onMark(from.Broker(), from.Link, n.List)
 	case n.Synced != 0:
 		d.onSynced(from.Broker(), n.Synced)
-	case !n.Holds.valid(), !d.t.isMQTT() && n.Holds.Device.Filter != "":
+	case !n.Holds.valid():
 		return false
 	default:
 		d.onHolds(from.Broker(), n)

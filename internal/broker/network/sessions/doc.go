@@ -1,28 +1,37 @@
 // Package sessions owns the state of a client that outlives its connections, and moves it to the
 // broker that the client uses next.
 //
-// The session of an MQTT client has its subscriptions, the packet ids of unfinished deliveries in
-// both directions, and a will message that is not due yet. Its messages are in ordinary durable
-// subscriptions or queues, which a [Table] deletes when the session ends. The package also maps
-// MQTT's names to ActiveMQ's. Package front/mqtt implements the protocol.
+// The session of an MQTT client is a [Device]. It has the client's subscriptions, the packet ids of
+// unfinished deliveries in both directions, and a will message that is not due yet. Its messages
+// are in ordinary durable subscriptions or queues, which [Devices] deletes when the session ends.
+// The package also maps MQTT's names to ActiveMQ's. Package front/mqtt implements the protocol.
 //
-// A durable subscription of another protocol is a session with one subscription. These have a table
-// of their own, [Subscribers]; subscriber.go lists what differs.
+// A durable subscription of another protocol is a session with one subscription. These sessions
+// have a table of their own, [Subscribers].
+//
+// Both kinds of session move in the same way, so they share most of their code:
+//
+//	shared               MQTT                  other protocols
+//	table                Devices               Subscribers        receive claims and notes
+//	session              Device                subscriber         implement client (client.go)
+//	  history              PacketIDs, will       historyGap
+//	  arrival, departure
 //
 // # Life cycle
 //
-//  1. [Table.Claim] asks the other brokers for the session of a connection that has logged in.
-//     [Table.Open] then gives it its [Session], an old or a new one.
-//  2. The front reports subscriptions and packet ids to the Session.
-//  3. When the connection closes, the Table starts the timers for the will and the expiry.
+//  1. [Devices.Claim] asks the other brokers for the session of a connection that has logged in.
+//     [Devices.Open] then gives the connection its [Device], an old or a new one.
+//  2. The front reports subscriptions and packet ids to the Device.
+//  3. When the connection closes, Devices starts the timers for the will and the expiry.
 //
 // # Moving between brokers
 //
 // Each connection has a stamp, and the session belongs to the highest (claim.go). A broker that
 // hears a higher claim (package roaming) closes its connection and offers its state. Its session
 // has then left (departure.go): it still gets what is published, and keeps it until the successor
-// has stored it. The successor (arrival.go) answers each offer with a pull. Every claim, also one
-// that is repeated when a link opens, starts this exchange again, so no note needs to be resent.
+// has stored it. The successor merges the offers (takeover.go), and answers each with a pull
+// (arrival.go). Every claim, even one that is repeated when a link opens, starts this exchange
+// again, so no note needs to be resent.
 //
 // For the order, a session has a list of sources. Its own durable subscription is frozen, and takes
 // their messages one source after another. Meanwhile a live part (parts.go) gets what is published;
@@ -86,11 +95,12 @@
 //
 // With roamingClients, the directory also makes a session independent of its broker:
 //
-//	kept.go                each neighbour of an absent broker is a source, wherever the subscriber is
-//	kept_spare.go          a neighbour stops keeping messages when all subscribers have moved
-//	subscriber_retire.go   others adopt the subscriptions of a broker that leaves, or loses its disk
-//	subscriber_restore.go  and those that a broker has forgotten, because it is restored
-//	kept_device.go         what all this needs for a session of MQTT
+//	kept.go               each neighbour of an absent broker is a source, wherever the subscriber is
+//	kept_spare.go         a neighbour stops keeping messages when all subscribers have moved
+//	retire.go             others adopt the subscriptions of a broker that leaves, or loses its disk
+//	directory_restore.go  and those that a broker has forgotten, because it is restored
+//	kept_device.go        what all this needs for a Device
+//	kept_subscriber.go    and for a subscriber
 //
 // # Records
 //

@@ -14,41 +14,15 @@ import (
 // With roamingClients, kept.go usually acts first. This file then serves a device whose broker is
 // older than 0.6.0, or has not been missed yet.
 
-// lacksListedTopic reports whether a neighbour's session has a subscription that this one lacks.
-func (s *Session) lacksListedTopic() bool {
-	has := map[listingKey]bool{}
-	for _, sub := range s.subscriptions {
-		has[listingKey{topic: sub.Topic, group: sub.group()}] = true
-	}
-	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
-		lacks := !has[listingKey{topic: l.Topic, group: l.Group}]
-		if lacks && !l.Left && l.Login == s.header.Login {
-			return true
-		}
-	}
-	return false
-}
-
-// subscribedAnew is called for a durable subscription that the client itself has just made.
-func (s *Session) subscribedAnew(sub *Subscription) {
-	h := &s.header
-	if !s.roams() {
-		return
-	}
-	l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
-	// A session that had left may have had those messages on a third broker.
-	continues := l != nil && !l.Left && l.Stamp >= max(h.Born, s.ended[sub.Filter])
-	if !h.Unsettled && (continues || s.t.isCutOff(sub)) {
-		s.unsettle()
-		s.save()
-	}
-	if continues && s.jms == nil && !l.Taken { // see kept.go
+// takeNeighboursBacklog is called for a durable subscription that the client itself has just made.
+func (s *Device) takeNeighboursBacklog(sub *Subscription) {
+	if l := s.continuedListing(sub); l != nil && !l.Taken { // see kept.go
 		s.copyBacklog(sub, l)
 	}
 }
 
 // copyBacklog gives a subscription the messages that wait here for the neighbour of a listing.
-func (s *Session) copyBacklog(sub *Subscription, l *listing) {
+func (s *Device) copyBacklog(sub *Subscription, l *listing) {
 	if !s.beginCopy(sub, l) {
 		return
 	}
@@ -62,14 +36,12 @@ func (s *Session) copyBacklog(sub *Subscription, l *listing) {
 		s.save()
 	}
 	s.freeze()
-	if s.arrival == nil {
-		s.arrive()
-	}
+	s.arrive()
 	s.resumeArrival(nil)
 }
 
 // beginCopy reports whether the copy continues in the background.
-func (s *Session) beginCopy(sub *Subscription, l *listing) (background bool) {
+func (s *Device) beginCopy(sub *Subscription, l *listing) (background bool) {
 	kept := slices.DeleteFunc(s.t.directory.keptFor(l), func(d *dest.Durable) bool {
 		return d.Size() == 0
 	})
@@ -83,14 +55,17 @@ func (s *Session) beginCopy(sub *Subscription, l *listing) (background bool) {
 
 // repeatCopies begins the copies again that a restart has interrupted. The session stays unsettled
 // until its subscriptions are empty, so its history drops the messages that it gets twice.
-func (s *Session) repeatCopies() {
+func (s *Device) repeatCopies() {
 	h := &s.header
+	if h.left() || len(h.Sources) == 0 {
+		return
+	}
 	for _, sub := range s.durableSubscriptions() {
 		interrupted := slices.ContainsFunc(sub.Parts, func(p part) bool { return p.AwaitsCopy })
 		l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
 		if interrupted && l != nil && !l.Left {
 			h.HasRepeats = true
-			s.unsettle()
+			s.history.unsettle()
 			s.save()
 			s.beginCopy(sub, l)
 		}

@@ -21,7 +21,7 @@ type fragment struct {
 // fragments are the beginnings of the notes that are arriving, by their senders.
 type fragments map[message.BrokerID][]byte
 
-func (t *Table) sendFragments(to roaming.Route, text []byte) {
+func (t *table) sendFragments(to roaming.Route, text []byte) {
 	offset := 0
 	for piece := range slices.Chunk(text, fragmentBytes) {
 		f := &fragment{Offset: offset, Text: piece, Last: offset+len(piece) == len(text)}
@@ -32,7 +32,7 @@ func (t *Table) sendFragments(to roaming.Route, text []byte) {
 
 // onFragment returns the note that a fragment completes, or nil. A note that lacks a piece is lost,
 // like any note on a link that breaks.
-func (t *Table) onFragment(f *fragment, from message.BrokerID) []byte {
+func (t *table) onFragment(f *fragment, from message.BrokerID) []byte {
 	text := t.fragments[from]
 	delete(t.fragments, from)
 	if f.Offset == 0 {

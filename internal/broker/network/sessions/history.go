@@ -2,10 +2,13 @@ package sessions
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/audit"
@@ -31,8 +34,22 @@ const (
 	maxUnknownEnded = 1000
 )
 
-// history is the messages of one filter that the client has acknowledged.
+// history is what the client of a session has acknowledged and unsubscribed.
 type history struct {
+	s          *session
+	consumed   map[string]*consumed     // by filter
+	ended      map[string]roaming.Stamp // by filter; see recordEnd
+	unfinished map[unfinished]bool
+	asking     loop.Timer // see askLater
+	// marked has the messages that a copy of a subscriber's subscription has marked as redelivered.
+	// Another copy may reach the subscriber first. hasOwnMarks means that marked has all those of this
+	// broker's copy.
+	marked      audit.Digest
+	hasOwnMarks bool
+}
+
+// consumed is the messages of one filter that the client has acknowledged.
+type consumed struct {
 	audit.Digest
 	records int    // the number of its records, which are numbered from 0
 	open    []byte // the value of the last record, if more fits into it
@@ -46,59 +63,59 @@ type unfinished struct {
 	topic   string
 }
 
-// historyOf returns the history of a filter, or nil if it has no durable subscription.
-func (s *Session) historyOf(filter string) *history {
-	if sub := s.subscriptions[filter]; sub == nil || !sub.ownsDurable() {
+// of returns the history of a filter, or nil if it has no durable subscription.
+func (h *history) of(filter string) *consumed {
+	if sub := h.s.subscriptions[filter]; sub == nil || !sub.ownsDurable() {
 		return nil
 	}
-	return s.ensureHistory(filter)
+	return h.ensure(filter)
 }
 
-func (s *Session) ensureHistory(filter string) *history {
-	if s.histories[filter] == nil {
-		if s.histories == nil {
-			s.histories = map[string]*history{}
+func (h *history) ensure(filter string) *consumed {
+	if h.consumed[filter] == nil {
+		if h.consumed == nil {
+			h.consumed = map[string]*consumed{}
 		}
-		s.histories[filter] = &history{}
+		h.consumed[filter] = &consumed{}
 	}
-	return s.histories[filter]
+	return h.consumed[filter]
 }
 
-// Consumed records that the client has acknowledged a subscription's message. A copy that another
-// broker has kept for the client is then not delivered again.
-func (s *Session) Consumed(filter string, id *message.MessageID, topic message.Destination) {
+// add records that the client has acknowledged a subscription's message.
+func (h *history) add(filter string, id *message.MessageID, topic message.Destination) {
+	s := h.s
 	if !s.header.Unsettled && !s.t.network.Joined() {
 		return
 	}
-	h := s.historyOf(filter)
+	c := h.of(filter)
 	switch {
-	case h == nil:
+	case c == nil:
 	case s.header.Unsettled:
-		delete(s.unfinished, unfinished{filter, *id, topic.Name})
-		s.appendRun(filter, h, h.Keep(id, topic.Name))
+		delete(h.unfinished, unfinished{filter, *id, topic.Name})
+		h.appendRun(filter, c, c.Keep(id, topic.Name))
 	default:
-		h.Add(id, topic.Name, consumedRuns)
+		c.Add(id, topic.Name, consumedRuns)
 	}
 }
 
-// Repeats reports whether the client has had a message that is about to be sent to it.
-func (s *Session) Repeats(filter string, id *message.MessageID, topic message.Destination) bool {
-	if !s.header.Unsettled {
+// repeats reports whether a device has had a message that is about to be sent to it.
+func (h *history) repeats(filter string, id *message.MessageID, topic message.Destination) bool {
+	if !h.s.header.Unsettled {
 		return false
 	}
-	h, key := s.historyOf(filter), unfinished{filter, *id, topic.Name}
-	if h == nil {
+	c, key := h.of(filter), unfinished{filter, *id, topic.Name}
+	if c == nil {
 		return false
 	}
 	// The first copy stays in the subscription until it is acknowledged, so the second is not needed.
-	if s.unfinished[key] || h.HasID(id, topic.Name) {
-		s.t.rt.Count(message.DuplicateMessage)
+	if h.unfinished[key] || c.HasID(id, topic.Name) {
+		h.s.t.rt.Count(message.DuplicateMessage)
 		return true
 	}
-	if s.unfinished == nil {
-		s.unfinished = map[unfinished]bool{}
+	if h.unfinished == nil {
+		h.unfinished = map[unfinished]bool{}
 	}
-	s.unfinished[key] = true
+	h.unfinished[key] = true
 	return false
 }
 
@@ -107,73 +124,75 @@ func historyRecordKey(filter string, n int) string {
 }
 
 // appendRun stores a run that has changed.
-func (s *Session) appendRun(filter string, h *history, run []byte) {
+func (h *history) appendRun(filter string, c *consumed, run []byte) {
+	s := h.s
 	if !s.Stored() {
 		return
 	}
-	if len(h.open) == 0 || len(h.open) >= openRecordBytes {
-		h.open = nil
-		h.records++
+	if len(c.open) == 0 || len(c.open) >= openRecordBytes {
+		c.open = nil
+		c.records++
 	}
-	value := make([]byte, 0, len(h.open)+len(run))
-	for old := range slices.Chunk(h.open, audit.RunBytes) {
+	value := make([]byte, 0, len(c.open)+len(run))
+	for old := range slices.Chunk(c.open, audit.RunBytes) {
 		if !bytes.Equal(old[:audit.RunKeyBytes], run[:audit.RunKeyBytes]) {
 			value = append(value, old...)
 		}
 	}
 	value = append(value, run...)
-	h.open = value
-	s.t.journal.PutRecord(s.key+historyRecordKey(filter, h.records-1), value, nil)
+	c.open = value
+	s.t.journal.PutRecord(s.key+historyRecordKey(filter, c.records-1), value, nil)
 }
 
-// saveHistories writes the histories that have changed otherwise than by Consumed.
-func (s *Session) saveHistories() {
-	for _, filter := range slices.Sorted(maps.Keys(s.histories)) {
-		h := s.histories[filter]
-		if !h.unsaved || !s.Stored() || !s.header.Unsettled {
+// save writes the histories that have changed otherwise than by add.
+func (h *history) save() {
+	s := h.s
+	for _, filter := range slices.Sorted(maps.Keys(h.consumed)) {
+		c := h.consumed[filter]
+		if !c.unsaved || !s.Stored() || !s.header.Unsettled {
 			continue
 		}
-		s.eraseHistory(filter, h)
-		runs := h.Encode()
+		h.erase(filter, c)
+		runs := c.Encode()
 		for value := range slices.Chunk(slices.Concat(runs[:]...), fullRecordBytes) {
-			s.t.journal.PutRecord(s.key+historyRecordKey(filter, h.records), value, nil)
-			h.records++
+			s.t.journal.PutRecord(s.key+historyRecordKey(filter, c.records), value, nil)
+			c.records++
 		}
-		h.unsaved = false
+		c.unsaved = false
 	}
 }
 
-func (s *Session) eraseHistory(filter string, h *history) {
-	for n := range h.records {
-		s.delete(historyRecordKey(filter, n))
+func (h *history) erase(filter string, c *consumed) {
+	for n := range c.records {
+		h.s.delete(historyRecordKey(filter, n))
 	}
-	h.records = 0
-	h.open = nil
+	c.records = 0
+	c.open = nil
 }
 
-// forgetHistory is for a subscription that has ended.
-func (s *Session) forgetHistory(filter string) {
-	if h := s.histories[filter]; h != nil {
-		s.eraseHistory(filter, h)
-		delete(s.histories, filter)
+// forget is for a subscription that has ended.
+func (h *history) forget(filter string) {
+	if c := h.consumed[filter]; c != nil {
+		h.erase(filter, c)
+		delete(h.consumed, filter)
 	}
 }
 
 // forgetUnfinished is for a filter whose consumer has closed. Its messages may be sent again.
-func (s *Session) forgetUnfinished(filter string) {
-	maps.DeleteFunc(s.unfinished, func(u unfinished, _ bool) bool { return u.filter == filter })
+func (h *history) forgetUnfinished(filter string) {
+	maps.DeleteFunc(h.unfinished, func(u unfinished, _ bool) bool { return u.filter == filter })
 }
 
-// mergeHistories adds what the client has acknowledged on another broker.
-func (s *Session) mergeHistories(consumed map[string][2][]byte) {
-	for filter, runs := range consumed {
-		h := s.historyOf(filter)
-		if h == nil {
+// merge adds what the client has acknowledged on another broker.
+func (h *history) merge(byFilter map[string][2][]byte) {
+	for filter, runs := range byFilter {
+		c := h.of(filter)
+		if c == nil {
 			continue
 		}
-		h.Merge(runs, math.MaxInt)
-		h.unsaved = true
-		if d := s.durable(s.subscriptions[filter].Durable); d != nil && d.Successor != nil {
+		c.Merge(runs, math.MaxInt)
+		c.unsaved = true
+		if d := h.s.durable(h.s.subscriptions[filter].Durable); d != nil && d.Successor != nil {
 			d.Successor.Consumed(runs)
 		}
 	}
@@ -181,117 +200,126 @@ func (s *Session) mergeHistories(consumed map[string][2][]byte) {
 
 // recordEnd records that the client has unsubscribed a filter during the connection with a stamp.
 // That ends the filter's subscriptions of earlier connections, on whichever broker they are.
-func (s *Session) recordEnd(filter string, stamp roaming.Stamp) {
-	before, known := s.ended[filter]
-	if stamp <= before || (!known && len(s.ended) >= maxEnded) {
+func (h *history) recordEnd(filter string, stamp roaming.Stamp) {
+	before, known := h.ended[filter]
+	if stamp <= before || (!known && len(h.ended) >= maxEnded) {
 		return
 	}
-	if s.ended == nil {
-		s.ended = map[string]roaming.Stamp{}
+	if h.ended == nil {
+		h.ended = map[string]roaming.Stamp{}
 	}
-	s.ended[filter] = stamp
-	s.put(endedKey+filter, stamp)
+	h.ended[filter] = stamp
+	h.s.put(endedKey+filter, stamp)
 }
 
 // mergeEnded applies the unsubscribes that other brokers have seen. It then takes the subscriptions
 // that have ended out of the offers.
-func (s *Session) mergeEnded(offers ...*offer) {
+func (h *history) mergeEnded(offers ...*offer) {
 	for _, o := range offers {
 		for _, filter := range slices.Sorted(maps.Keys(o.Ended)) {
-			s.recordEnd(filter, o.Ended[filter])
-			if sub := s.subscriptions[filter]; sub != nil && s.hasEnded(sub) {
-				s.revoke(sub, s.isSubscribedAgain(filter, offers))
+			h.recordEnd(filter, o.Ended[filter])
+			if sub := h.s.subscriptions[filter]; sub != nil && h.hasEnded(sub) {
+				h.s.revoke(sub, h.isSubscribedAgain(filter, offers))
 			}
 		}
 	}
 	for _, o := range offers {
-		o.Subscriptions = slices.DeleteFunc(o.Subscriptions, s.hasEnded)
+		o.Subscriptions = slices.DeleteFunc(o.Subscriptions, h.hasEnded)
 	}
 }
 
-func (s *Session) hasEnded(sub *Subscription) bool { return sub.Stamp < s.ended[sub.Filter] }
+func (h *history) hasEnded(sub *Subscription) bool { return sub.Stamp < h.ended[sub.Filter] }
 
 // isSubscribedAgain reports whether an offer has a subscription that began after the filter's end.
-func (s *Session) isSubscribedAgain(filter string, offers []*offer) bool {
+func (h *history) isSubscribedAgain(filter string, offers []*offer) bool {
 	return slices.ContainsFunc(offers, func(o *offer) bool {
 		return slices.ContainsFunc(o.Subscriptions, func(sub *Subscription) bool {
-			return sub.Filter == filter && !s.hasEnded(sub)
+			return sub.Filter == filter && !h.hasEnded(sub)
 		})
 	})
 }
 
-// revoke ends a subscription that the client has unsubscribed on another broker. If the client has
-// subscribed there again, that subscription may have messages that it has had here.
-func (s *Session) revoke(sub *Subscription, keepsHistory bool) {
-	if s.conn != nil {
-		s.front.Removed(sub.Filter)
-		s.forgetUnfinished(sub.Filter)
-	}
-	h := s.histories[sub.Filter]
-	s.remove(sub)
-	if h != nil && keepsHistory {
-		h.unsaved = true
-		s.histories[sub.Filter] = h
-	}
-}
-
 // forgetEnded forgets the unsubscribes of the connections before a stamp.
-func (s *Session) forgetEnded(before roaming.Stamp) {
-	for _, filter := range slices.Sorted(maps.Keys(s.ended)) {
-		if s.ended[filter] < before {
-			delete(s.ended, filter)
-			s.delete(endedKey + filter)
+func (h *history) forgetEnded(before roaming.Stamp) {
+	for _, filter := range slices.Sorted(maps.Keys(h.ended)) {
+		if h.ended[filter] < before {
+			delete(h.ended, filter)
+			h.s.delete(endedKey + filter)
 		}
 	}
 }
 
 // unsettle makes the session store its histories from now on. The caller must save the header.
-func (s *Session) unsettle() {
-	if h := &s.header; !h.Unsettled {
-		h.Unsettled = true
-		if h.Generation == 0 {
-			h.Generation = h.Stamp
-		}
-		for _, old := range s.histories {
+func (h *history) unsettle() {
+	if header := &h.s.header; !header.Unsettled {
+		header.Unsettled = true
+		header.Generation = cmp.Or(header.Generation, header.Stamp)
+		for _, old := range h.consumed {
 			old.unsaved = true
 		}
 	}
-	s.saveHistories()
-	s.askLater()
+	h.save()
+	h.askLater()
 }
 
 // startGeneration forgets what is older than the last generation. A device that never stays long
 // enough to settle would otherwise collect its history for ever.
-func (s *Session) startGeneration() {
-	s.forgetEnded(s.header.Generation)
-	for _, h := range s.histories {
-		h.Rotate()
-		h.unsaved = true
+func (h *history) startGeneration() {
+	s := h.s
+	h.forgetEnded(s.header.Generation)
+	for _, c := range h.consumed {
+		c.Rotate()
+		c.unsaved = true
 	}
-	if s.jms != nil {
-		s.jms.marked.Rotate()
-		s.jms.hasOwnMarks = false
-	}
+	h.marked.Rotate()
+	h.hasOwnMarks = false
 	s.header.Generation = s.header.Stamp
 }
 
 // settle deletes the stored history. The caller must save the header.
-func (s *Session) settle() {
-	loop.Stop(&s.asking)
-	s.forgetEnded(math.MaxInt64)
-	for _, filter := range slices.Sorted(maps.Keys(s.histories)) {
-		h := s.histories[filter]
-		s.eraseHistory(filter, h)
-		if h.Runs() > 2*consumedRuns {
-			delete(s.histories, filter)
+func (h *history) settle() {
+	s := h.s
+	loop.Stop(&h.asking)
+	h.forgetEnded(math.MaxInt64)
+	for _, filter := range slices.Sorted(maps.Keys(h.consumed)) {
+		c := h.consumed[filter]
+		h.erase(filter, c)
+		if c.Runs() > 2*consumedRuns {
+			delete(h.consumed, filter)
 		}
 	}
-	if s.jms != nil && !s.header.left() { // a successor has the marks only in memory
-		s.jms.marked = audit.Digest{}
-		s.jms.hasOwnMarks = false
+	if !s.header.left() { // a successor has the marks only in memory
+		h.marked = audit.Digest{}
+		h.hasOwnMarks = false
 	}
-	s.unfinished = nil
+	h.unfinished = nil
 	s.header.Unsettled = false
 	s.header.HasRepeats = false
 	s.header.Generation = 0
+}
+
+// restoreConsumed reads a record that appendRun or save has written. key has no prefix.
+func (h *history) restoreConsumed(key string, value []byte) error {
+	number, filter, _ := strings.Cut(key, "/")
+	n, err := strconv.ParseUint(number, 10, 24)
+	if err != nil {
+		return errMalformed
+	}
+	c := h.ensure(filter)
+	c.Merge([2][]byte{nil, value}, math.MaxInt)
+	c.records = max(c.records, int(n)+1)
+	return nil
+}
+
+// restoreEnded reads a record that recordEnd has written.
+func (h *history) restoreEnded(filter string, value []byte) error {
+	var stamp roaming.Stamp
+	if json.Unmarshal(value, &stamp) != nil {
+		return errMalformed
+	}
+	if h.ended == nil {
+		h.ended = map[string]roaming.Stamp{}
+	}
+	h.ended[filter] = stamp
+	return nil
 }

@@ -2,7 +2,6 @@ package sessions
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -52,12 +51,16 @@ func (d *directory) keptOfAnyLogin(clientID string) (all []*listing) {
 	return all
 }
 
+// isKept reports whether a listing's messages wait here, and are offered to its successor.
 func (d *directory) isKept(l *listing) bool {
-	if d.t.isMQTT() && (!d.t.outlivesBrokers() || l.Device.Filter == "") { // see failover.go
-		return false
-	}
 	isUnserved := !l.Taken && (l.Forgotten || d.isAbsent(l.peer))
-	return isUnserved && d.isListed(l) && len(d.keptFor(l)) > 0
+	return d.isOffered(l) && isUnserved && d.isListed(l) && len(d.keptFor(l)) > 0
+}
+
+// isOffered reports whether a listing says enough for an offer to a claim. A subscriber's claim
+// names its subscription, but the connect of a device names no filter; see failover.go.
+func (d *directory) isOffered(l *listing) bool {
+	return !d.t.isMQTT() || (d.t.outlivesBrokers() && l.Device.Filter != "")
 }
 
 // bySession divides listings into those that make one offer: the filters that a session has had on
@@ -107,7 +110,7 @@ func (l *listing) subscription() *Subscription {
 
 // keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic, so
 // the offer then has wanted, which may be nil. The result is nil if the subscription is unknown.
-func (t *Table) keptOffer(listings []*listing, wanted *Subscription) *offer {
+func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 	if t.isMQTT() {
 		return t.keptDeviceOffer(listings)
 	}
@@ -130,7 +133,7 @@ func (t *Table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 }
 
 // ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.
-func (t *Table) ownKeptOffers(cl *claim) (all []*offer) {
+func (t *table) ownKeptOffers(cl *claim) (all []*offer) {
 	for _, listings := range bySession(t.directory.keptListings(cl.ClientID, cl.Login)) {
 		if o := t.keptOffer(listings, cl.wanted); o != nil {
 			all = append(all, o)
@@ -140,13 +143,11 @@ func (t *Table) ownKeptOffers(cl *claim) (all []*offer) {
 }
 
 // offerKept answers the claim of a later connection than those of the absent neighbours.
-func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
+func (t *table) offerKept(c *roaming.Claim, to roaming.Route) {
 	if !t.outlivesBrokers() || c.State == roaming.Left || t.takesNoPart() {
 		return
 	}
-	if t.isMQTT() {
-		t.directory.dropEnded(c, to)
-	}
+	t.directory.dropEnded(c, to)
 	isCarried := func(sub *Subscription) bool { return t.network.Carries(to.Path[0], sub.topic()) }
 	for _, listings := range bySession(t.directory.keptListings(c.ClientID, c.Login)) {
 		l := listings[0]
@@ -166,75 +167,33 @@ func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
 
 // seekSuccessors is for a neighbour that has become absent. Its subscribers may be elsewhere
 // already.
-func (t *Table) seekSuccessors(peer message.BrokerID) {
+func (t *table) seekSuccessors(peer message.BrokerID) {
 	var asked []string
 	for _, listings := range bySession(t.directory.listingsOf(peer)) {
 		l := listings[0]
-		if t.isMQTT() && (l.Device.Filter == "" || t.isOccupied(l.ClientID, l.Login)) {
+		if !t.directory.isOffered(l) || t.isOccupied(l.ClientID, l.Login) {
 			continue
 		}
 		s := t.byClientID[l.ClientID]
 		if s == nil || s.header.left() || s.header.Stamp <= l.Stamp {
 			asked = append(asked, l.ClientID)
 		} else if o := t.keptOffer(listings, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
-			s.acceptKept(o)
+			s.onLateKept(o)
 		}
 	}
 	t.network.Announce(asked)
 }
 
-// acceptKept handles an offer of kept messages that comes after the claim.
-func (s *Session) acceptKept(o *offer) {
-	if o.Stamp >= s.header.Stamp || !s.accepts(o) {
-		return
+// onLateKept handles an offer of kept messages that comes after the claim.
+func (s *session) onLateKept(o *offer) {
+	if o.Stamp < s.header.Stamp && s.accepts(o) {
+		s.client.acceptKept(o)
 	}
-	if s.jms == nil {
-		s.acceptKeptFilters(o)
-		return
-	}
-	// A pull without the subscription makes the other broker drop the messages. That is right only if
-	// the client has unsubscribed.
-	if s.subscriptions[jmsFilter] == nil && !s.hasEnded(o.Subscriptions[0]) {
-		return
-	}
-	s.keepOnly(s.currentDefinition(), o)
-	s.takeKept([]*offer{o})
-}
-
-// currentDefinition returns the definition of the session's subscription, or "".
-func (s *Session) currentDefinition() string {
-	if sub := s.subscriptions[jmsFilter]; sub != nil {
-		return definitionOf(sub)
-	}
-	return ""
-}
-
-// beginWithKept prepares a session that has just got its subscription for kept messages, which must
-// come before all new ones. An older copy on this broker needs none of this: it has collected the
-// same messages, behind older ones.
-func (s *Session) beginWithKept(kept []*offer) {
-	h := &s.header
-	i := slices.IndexFunc(kept, func(o *offer) bool { return len(o.Subscriptions) > 0 })
-	if i < 0 {
-		return
-	}
-	if s.subscriptions[jmsFilter] == nil {
-		s.adopt(kept[i].Subscriptions[0])
-	}
-	if !slices.Contains(h.Sources, s.t.liveSource()) {
-		s.makeRoom(s.subscriptions[jmsFilter], h.Stamp)
-		h.Sources = append(h.Sources, s.t.liveSource())
-		s.freeze()
-	}
-	s.putKeptFirst()
 }
 
 // putKeptFirst holds the live part back until the other brokers know the session's subscriptions.
-func (s *Session) putKeptFirst() {
-	if s.arrival == nil {
-		s.arrive()
-	}
-	a := s.arrival
+func (s *session) putKeptFirst() {
+	a := s.arrive()
 	a.keptFirst = true
 	a.isUnknown = true
 	s.t.rt.Soon(func() { // after the subscription has been advertised
@@ -249,14 +208,12 @@ func (s *Session) putKeptFirst() {
 
 // takeKept makes kept messages sources of a session that has not left. An offer without a
 // subscription is for one that the client has ended or replaced.
-func (s *Session) takeKept(kept []*offer) {
+func (s *session) takeKept(kept []*offer) {
 	if len(kept) == 0 {
 		return
 	}
 	h := &s.header
-	if s.arrival == nil {
-		s.arrive()
-	}
+	s.arrive()
 	for _, o := range kept {
 		isWanted := len(o.Subscriptions) > 0
 		hasPlace := isWanted && s.placeKept(o)
@@ -268,7 +225,7 @@ func (s *Session) takeKept(kept []*offer) {
 		for _, l := range s.t.directory.keptListings(h.ClientID, h.Login) {
 			switch {
 			case l.source(s.t.rt.ID) != own:
-			case s.jms != nil && isWanted, s.jms == nil && s.continues(l.subscription()):
+			case isWanted && (!s.t.isMQTT() || s.continues(l.subscription())):
 				wanted = append(wanted, l)
 			default:
 				s.t.directory.setTaken(l)
@@ -280,14 +237,14 @@ func (s *Session) takeKept(kept []*offer) {
 		}
 	}
 	h.HasRepeats = true // another copy of the session may have the same messages
-	s.unsettle()
+	s.history.unsettle()
 	s.save()
 	s.resumeArrival(kept)
 }
 
 // placeKept puts the kept sources of an offer before the live part, and reports whether that was
 // still possible.
-func (s *Session) placeKept(o *offer) bool {
+func (s *session) placeKept(o *offer) bool {
 	a, h := s.arrival, &s.header
 	live := slices.Index(h.Sources, s.t.liveSource())
 	if a == nil || !a.keptFirst || live < 0 || (live == 0 && a.active) {
@@ -304,7 +261,7 @@ func (s *Session) placeKept(o *offer) bool {
 
 // onKeptPull prepares the kept messages that a pull asks for. It returns the session that has them,
 // which is nil if this broker has neither those nor a session.
-func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
+func (t *table) onKeptPull(n *note, from roaming.Route) *session {
 	p := n.Pull
 	for _, listings := range bySession(t.directory.keptListings(n.ClientID, n.Login)) {
 		s := t.byClientID[n.ClientID]
@@ -327,17 +284,15 @@ func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
 
 // applyPull gives up the listings whose subscriptions have ended, and returns those whose messages
 // are to be handed over now.
-func (t *Table) applyPull(p *pull, listings []*listing, from roaming.Route) (asked []*listing) {
+func (t *table) applyPull(p *pull, listings []*listing, from roaming.Route) (asked []*listing) {
 	for _, l := range listings {
 		sub := l.subscription()
 		if sub == nil || l.Stamp >= p.Stamp || !from.MayRead(l.Topic) {
 			continue
 		}
 		to, isSubscribed := p.To[sub.Filter]
-		isChanged := to.Definition != definitionOf(sub)
-		if t.isMQTT() {
-			isChanged = to.ID == 0 // it keeps no messages any more
-		}
+		// A successor without an ID keeps no messages any more.
+		isChanged := to.ID == 0 || (to.Definition != "" && to.Definition != definitionOf(sub))
 		isReplaced := isChanged || sub.Stamp < p.Ended[sub.Filter]
 		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
 		switch {
@@ -352,7 +307,7 @@ func (t *Table) applyPull(p *pull, listings []*listing, from roaming.Route) (ask
 
 // reaches reports whether this broker sends the messages of a listing to another broker without
 // passing its neighbour. A connector's destination lists may leave only the way through that.
-func (t *Table) reaches(to roaming.Route, l *listing) bool {
+func (t *table) reaches(to roaming.Route, l *listing) bool {
 	kept := t.directory.keptFor(l)
 	return slices.ContainsFunc(t.networkDurablesOn(l.Topic), func(d *dest.Durable) bool {
 		m := &d.Metadata
@@ -372,58 +327,45 @@ func (t *Table) reaches(to roaming.Route, l *listing) bool {
 
 // standIn returns a session that has left and has the subscriptions of an element of bySession.
 // follows is the stamp of the successor, if the session is new.
-func (t *Table) standIn(listings []*listing, follows roaming.Stamp) *Session {
-	first := listings[0]
-	s := t.byClientID[first.ClientID]
-	if s == nil {
-		s = t.create(first.ClientID)
-		s.header.Expiry = Never
-		s.header.Stamp = standInStamp
+func (t *table) standIn(listings []*listing, follows roaming.Stamp) *session {
+	s := t.byClientID[listings[0].ClientID]
+	isNew := s == nil
+	if isNew {
+		s = t.create(listings[0].ClientID)
 		s.header.Follows = follows
 		s.header.Created = t.rt.Wall()
 		s.header.LeftAt = t.rt.Wall()
-		if s.jms == nil {
-			s.standInForDevice(first)
-		}
-		s.depart()
 	}
-	if s.jms != nil {
-		s.keepOnly(definitionOf(first.subscription()))
-	}
-	for _, l := range listings {
-		if old := s.subscriptions[l.filter()]; l.Group == "" && (old == nil || !old.KeepsOwn()) {
-			s.header.User = l.User
-			s.rights = nil
-			sub := l.subscription()
-			if s.jms == nil && !l.Forgotten {
-				sub.Presumed = l.Stamp
-			}
-			s.continueOwner(s.adopt(sub), l.Owner)
-		}
-	}
+	s.client.standIn(listings, isNew)
 	s.save()
 	return s
 }
 
+// adoptListed gives a stand-in the subscription of a listing.
+func (s *session) adoptListed(l *listing, sub *Subscription) *Subscription {
+	s.header.User = l.User
+	s.rights = nil
+	sub = s.adopt(sub)
+	s.continueOwner(sub, l.Owner)
+	return sub
+}
+
 // continueOwner gives a subscription and its parts an encoded owner.
-func (s *Session) continueOwner(sub *Subscription, owner string) {
+func (s *session) continueOwner(sub *Subscription, owner string) {
 	all, _ := s.durablesOf(sub)
 	for _, d := range all {
 		d.ContinueOwner(s.t.decodeOwner(owner))
 	}
-	if s.jms == nil && owner != "" { // it has been listed without
-		s.announce(sub)
-	}
 }
 
 // decodeOwner returns nil if a subscription has no owner. It then keeps all that it gets.
-func (t *Table) decodeOwner(text string) *access.Owner {
+func (t *table) decodeOwner(text string) *access.Owner {
 	owner, _ := t.access.DecodeOwner([]byte(text))
 	return owner
 }
 
 // copyKept gives the subscription of each listing a frozen part with the listing's messages.
-func (s *Session) copyKept(listings []*listing) {
+func (s *session) copyKept(listings []*listing) {
 	var begun []*listing
 	for _, l := range listings {
 		sub := s.subscriptions[l.filter()]
@@ -435,13 +377,11 @@ func (s *Session) copyKept(listings []*listing) {
 			continue
 		}
 		sub = new(*sub)
-		p := part{Name: s.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp, IsMarked: !l.Left}
+		p := part{Name: s.client.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp,
+			IsMarked: !l.Left}
 		sub.Parts = append(slices.Clip(sub.Parts), p)
 		s.store(sub)
 		l.copy = s.durable(p.Name)
-		if s.jms == nil && s.rights == nil {
-			l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
-		}
 		begun = append(begun, l)
 	}
 	if len(begun) > 0 {
@@ -452,53 +392,22 @@ func (s *Session) copyKept(listings []*listing) {
 	}
 }
 
-func (s *Session) fillCopy(l *listing) {
+func (s *session) fillCopy(l *listing) {
 	d := &s.t.directory
 	to := l.copy
+	k := dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost}
+	k.Copied = func() {
+		// A crash before this write repeats the copy.
+		s.t.journal.WhenAllDurable(func() {
+			if l.copy == to {
+				d.setTaken(l)
+			}
+		})
+	}
+	s.client.prepareCopy(l, &k)
 	to.DeferExpiry(true)
-	to.CopyBacklog(dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost,
-		HasCopies: s.jms != nil && s.mayHaveFed(l),
-		Copied: func() {
-			// A crash before this write repeats the copy.
-			s.t.journal.WhenAllDurable(func() {
-				if l.copy == to {
-					d.setTaken(l)
-				}
-			})
-		}})
+	to.CopyBacklog(k)
 }
-
-// mayHaveFed reports whether this broker or another neighbour has had the session before the
-// neighbour of a listing, and so has handed messages over to that.
-func (s *Session) mayHaveFed(l *listing) bool {
-	for _, other := range s.t.directory.byClientID[l.ClientID] {
-		if other.peer != l.peer && other.Stamp < l.Stamp {
-			return true
-		}
-	}
-	return s.header.LeftAt != 0 && s.header.LeftAt <= s.t.directory.peer(l.peer).Lost
-}
-
-// awaitCopies keeps the successor waiting while kept messages are still being read from the store.
-func (s *Session) awaitCopies() {
-	d := s.departure
-	isCopying := func(x *dest.Durable) bool { return x.Copying }
-	if d.copyTimer != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(d.due)), isCopying) {
-		return
-	}
-	d.copyTimer = s.t.rt.After(copyPoll, func() {
-		d.copyTimer = nil
-		if s.departure != d || len(d.due) == 0 {
-			return
-		}
-		maps.DeleteFunc(d.due, func(x *dest.Durable, _ int64) bool { return isDrained(x) })
-		s.reportProgress()
-		s.awaitCopies()
-	})
-}
-
-// isDrained reports whether a durable subscription has no message, and is not about to get some.
-func isDrained(d *dest.Durable) bool { return d.Size() == 0 && !d.Copying }
 
 // sinceLost returns how long ago a neighbour can last have got a message through this broker.
 func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
@@ -508,4 +417,29 @@ func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
 		since = min(since, d.t.rt.Mono()-d.t.rt.Started)
 	}
 	return max(0, since)
+}
+
+// isOccupied reports whether a client id belongs to another device on this broker.
+func (t *table) isOccupied(clientID, login string) bool {
+	s := t.byClientID[clientID]
+	if s == nil || !t.isMQTT() {
+		return t.isApart(clientID)
+	}
+	return !s.roams() || s.header.Provisional || s.claim().Login != login
+}
+
+// dropEnded gives up the kept messages of a session that has expired, or had a clean start.
+func (d *directory) dropEnded(c *roaming.Claim, from roaming.Route) {
+	for _, l := range d.keptListings(c.ClientID, c.Login) {
+		hasEnded := l.Stamp < c.Born || (c.State == roaming.Ended && l.Stamp <= c.Stamp)
+		if hasEnded && from.MayRead(l.Topic) {
+			d.setTaken(l)
+		}
+	}
+}
+
+// continues reports whether the messages of an earlier subscription belong to the session.
+func (s *session) continues(earlier *Subscription) bool {
+	sub := s.subscriptions[earlier.Filter]
+	return sub != nil && sub.ownsDurable() && !s.history.hasEnded(earlier)
 }

@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // An MQTT session outlives its broker as a subscription of Subscribers does (kept.go). It differs
@@ -34,13 +33,12 @@ type deviceHolds struct {
 	Born              roaming.Stamp `json:"born,omitempty"`
 }
 
-func (s *Session) deviceHolds(sub *Subscription) deviceHolds {
-	if s.jms != nil {
-		return deviceHolds{}
-	}
+func (s *session) deviceHolds(sub *Subscription) deviceHolds {
 	return deviceHolds{Filter: sub.Filter, QoS: sub.QoS, RetainAsPublished: sub.RetainAsPublished,
 		Identifier: sub.Identifier, Made: sub.Made, Expiry: s.header.Expiry, Born: s.header.Born}
 }
+
+func (s *Device) completeListing(x *holds, sub *Subscription) { x.Device = s.deviceHolds(sub) }
 
 // validForDevice reports whether the listing of an MQTT subscription is complete, if it has one.
 func (h *holds) validForDevice() bool {
@@ -55,7 +53,7 @@ func (h *holds) validForDevice() bool {
 
 // outdatesListing reports whether the neighbours must hear of a repeated subscribe. Its stamp
 // matters only if another copy of the session may have an unsubscribe.
-func (s *Session) outdatesListing(old, sub *Subscription) bool {
+func (s *session) outdatesListing(old, sub *Subscription) bool {
 	hasOtherOptions := s.deviceHolds(old) != s.deviceHolds(sub) || old.NoLocal != sub.NoLocal
 	return hasOtherOptions || (s.header.Unsettled && old.Stamp != sub.Stamp)
 }
@@ -68,7 +66,7 @@ func (l *listing) deviceSubscription() *Subscription {
 		Stamp: l.Subscribed}
 }
 
-func (t *Table) keptDeviceOffer(listings []*listing) *offer {
+func (t *table) keptDeviceOffer(listings []*listing) *offer {
 	first := listings[0]
 	o := &offer{Stamp: first.Stamp, Born: min(first.Device.Born, first.Stamp), Taken: first.Left,
 		Expiry: first.Device.Expiry, User: first.User, Sources: []source{first.source(t.rt.ID)},
@@ -82,43 +80,48 @@ func (t *Table) keptDeviceOffer(listings []*listing) *offer {
 	return o
 }
 
-// isOccupied reports whether a client id belongs to another device on this broker.
-func (t *Table) isOccupied(clientID, login string) bool {
-	s := t.byClientID[clientID]
-	if s == nil || s.jms != nil {
-		return t.isApart(clientID)
+func (s *Device) standIn(listings []*listing, isNew bool) {
+	if h, first := &s.header, listings[0]; isNew {
+		h.Login = first.Login
+		h.Stamp = max(first.Stamp, standInStamp) // only a later clean start may end it
+		h.Expiry = first.Device.Expiry
+		h.OfflineSince = s.t.rt.Wall()
+		h.Partial = true
+		s.depart()
 	}
-	return !s.roams() || s.header.Provisional || s.claim().Login != login
-}
-
-// dropEnded gives up the kept messages of a session that has expired, or had a clean start.
-func (d *directory) dropEnded(c *roaming.Claim, from roaming.Route) {
-	for _, l := range d.keptListings(c.ClientID, c.Login) {
-		hasEnded := l.Stamp < c.Born || (c.State == roaming.Ended && l.Stamp <= c.Stamp)
-		if hasEnded && from.MayRead(l.Topic) {
-			d.setTaken(l)
+	for _, l := range listings {
+		if old := s.subscriptions[l.filter()]; l.Group != "" || (old != nil && old.KeepsOwn()) {
+			continue
 		}
+		sub := l.subscription()
+		if !l.Forgotten {
+			sub.Presumed = l.Stamp
+		}
+		s.announceOwner(s.adoptListed(l, sub), l.Owner)
 	}
 }
 
-// standInForDevice completes the header of a new stand-in.
-func (s *Session) standInForDevice(l *listing) {
-	h := &s.header
-	h.Login = l.Login
-	h.Stamp = max(l.Stamp, standInStamp) // only a later clean start may end it
-	h.Expiry = l.Device.Expiry
-	h.OfflineSince = s.t.rt.Wall()
-	h.Partial = true
+// announceOwner lists a subscription again that has been listed before it got its owner.
+func (s *Device) announceOwner(sub *Subscription, owner string) {
+	if owner != "" {
+		s.announce(sub)
+	}
 }
 
-// connectDevice is takeOver for a connect, which also gets the kept messages.
-func (s *Session) connectDevice(cl *claim, resumed bool) (present bool) {
+func (s *Device) prepareCopy(l *listing, _ *dest.Kept) {
+	if s.rights == nil { // the device has not been here since the start
+		l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
+	}
+}
+
+// connect is takeState for a connect, which also gets the kept messages.
+func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 	h := &s.header
 	before := *h
 	if s.t.outlivesBrokers() && !cl.pinned {
 		cl.kept = append(s.t.ownKeptOffers(cl), cl.kept...)
 	}
-	present = s.succeedDevice(cl, resumed)
+	present = s.succeed(cl, resumed)
 	if resumed && (h.Login != before.Login || h.Expiry != before.Expiry) {
 		s.announceChange()
 	}
@@ -127,22 +130,22 @@ func (s *Session) connectDevice(cl *claim, resumed bool) (present bool) {
 	}
 	if h.Partial {
 		present = false
-		s.forgetReceived() // the client may use these packet ids for new messages
+		s.PacketIDs.forgetReceived() // the client may use these packet ids for new messages
 	}
 	h.Partial = false
 	h.Adopted = false
 	return present
 }
 
-// succeedDevice makes the session the successor of a claim's offers, and of its kept messages.
-func (s *Session) succeedDevice(cl *claim, resumed bool) (present bool) {
+// succeed makes the session the successor of a claim's offers, and of its kept messages.
+func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 	if len(cl.kept) == 0 {
-		return s.takeOver(cl, resumed)
+		return s.takeState(cl, resumed)
 	}
 	h := &s.header
 	had := maps.Clone(s.subscriptions)
 	known := h.Stamp
-	present = s.takeOver(cl, resumed)
+	present = s.takeState(cl, resumed)
 	if s.t.isOccupied(h.ClientID, h.Login) {
 		return present
 	}
@@ -161,8 +164,7 @@ func (s *Session) succeedDevice(cl *claim, resumed bool) (present bool) {
 	return present
 }
 
-// acceptKeptFilters is acceptKept for an MQTT session.
-func (s *Session) acceptKeptFilters(o *offer) {
+func (s *Device) acceptKept(o *offer) {
 	for _, sub := range s.takeKeptFilters([]*offer{o}, false) {
 		if s.conn != nil {
 			s.front.Added(sub)
@@ -174,14 +176,14 @@ func (s *Session) acceptKeptFilters(o *offer) {
 
 // takeKeptFilters is takeKept for an MQTT session. It returns the subscriptions that it has added.
 // hasNew says that others have only just come to this broker.
-func (s *Session) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscription) {
+func (s *Device) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscription) {
 	h := &s.header
 	s.t.directory.dropEnded(new(s.claim()), roaming.Route{})
 	kept = slices.DeleteFunc(kept, func(o *offer) bool { return o.Stamp < h.Born })
 	if len(kept) == 0 {
 		return nil
 	}
-	s.mergeEnded(kept...)
+	s.history.mergeEnded(kept...)
 	for _, o := range kept {
 		added = append(added, s.addKeptFilters(o)...)
 	}
@@ -189,7 +191,7 @@ func (s *Session) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscrip
 		if live := s.t.liveSource(); !slices.Contains(h.Sources, live) {
 			h.Sources = append(h.Sources, live)
 		} else if h.Sources[0] == live {
-			s.stopSource()
+			s.arrive().stopSource()
 		}
 		s.freeze()
 	}
@@ -201,7 +203,7 @@ func (s *Session) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscrip
 }
 
 // addKeptFilters adds the subscriptions of a kept offer that the session lacks, with live parts.
-func (s *Session) addKeptFilters(o *offer) (added []*Subscription) {
+func (s *Device) addKeptFilters(o *offer) (added []*Subscription) {
 	h := &s.header
 	// The session descends from that connection, so the client has unsubscribed whatever it lacks.
 	if o.Stamp <= h.Merged && (o.Taken || !h.Adopted || !h.Partial) {
@@ -220,59 +222,18 @@ func (s *Session) addKeptFilters(o *offer) (added []*Subscription) {
 		}
 		if s.rights == nil {
 			s.continueOwner(sub, o.Owners[sub.Filter])
+			s.announceOwner(sub, o.Owners[sub.Filter])
 		}
 		added = append(added, sub)
 	}
 	return added
 }
 
-// continues reports whether the messages of an earlier subscription belong to the session.
-func (s *Session) continues(earlier *Subscription) bool {
-	sub := s.subscriptions[earlier.Filter]
-	return sub != nil && sub.ownsDurable() && !s.hasEnded(earlier)
-}
-
-// dropPresumed removes, from the session and from offers, the presumed filters that a whole copy of
-// the session lacks although it is as recent as their listing. The client had unsubscribed them.
-func (s *Session) dropPresumed(offers ...*offer) {
-	if s.jms != nil || len(offers) == 0 {
-		return
-	}
-	own := &offer{Stamp: s.header.Stamp, Partial: s.header.Partial, Subscriptions: s.Subscriptions()}
-	filters := map[*offer]map[string]bool{}
-	confirmed := map[string]roaming.Stamp{} // by filter: the latest copy that does not presume it
-	for _, o := range append([]*offer{own}, offers...) {
-		filters[o] = map[string]bool{}
-		for _, sub := range o.Subscriptions {
-			filters[o][sub.Filter] = true
-			if sub.Presumed == 0 {
-				confirmed[sub.Filter] = max(confirmed[sub.Filter], o.Stamp)
-			}
-		}
-	}
-	isRefuted := func(sub *Subscription) bool {
-		for o, has := range filters {
-			isRecent := o.Stamp >= max(sub.Presumed, confirmed[sub.Filter])
-			if sub.Presumed != 0 && isRecent && !o.Partial && !has[sub.Filter] {
-				return true
-			}
-		}
+func (s *Device) completeYield(o *offer) bool {
+	h := &s.header
+	if h.Expiry == 0 || !s.roams() || h.Provisional {
 		return false
 	}
-	for _, sub := range own.Subscriptions {
-		if isRefuted(sub) {
-			s.revoke(sub, false)
-			s.tellEarlierBrokers()
-		}
-	}
-	for _, o := range offers {
-		o.Subscriptions = slices.DeleteFunc(o.Subscriptions, isRefuted)
-	}
-}
-
-// describeOffline adds to an offer what a successor would otherwise learn from the connect.
-func (s *Session) describeOffline(o *offer) {
-	h := &s.header
 	o.Born = h.Born
 	o.User = h.User
 	o.Owners = s.encodedOwners()
@@ -281,9 +242,10 @@ func (s *Session) describeOffline(o *offer) {
 		sub.Reads = s.subscriptions[sub.Filter].Reads
 		sub.KeepQueue = s.subscriptions[sub.Filter].KeepQueue
 	}
+	return true
 }
 
-func (s *Session) encodedOwners() map[string]string {
+func (s *Device) encodedOwners() map[string]string {
 	owners := map[string]string{}
 	for _, sub := range s.durableSubscriptions() {
 		if owner := s.encodedOwner(sub); owner != "" {
@@ -294,14 +256,14 @@ func (s *Session) encodedOwners() map[string]string {
 }
 
 // advertise makes the other brokers send the messages of a subscription that has no consumer.
-func (s *Session) advertise(sub *Subscription) {
+func (s *Device) advertise(sub *Subscription) {
 	d := s.durable(sub.Durable)
 	if sub.Shared {
 		d = s.t.dests.FindDurable(message.SharedClientID, sub.Durable)
 		if d != nil && !d.Remote { // another member has done that
 			return
 		}
-		s.t.MemberAdopted.Notify(sub)
+		s.devices.MemberAdopted.Notify(sub)
 		d = s.t.dests.FindDurable(message.SharedClientID, sub.Durable)
 	}
 	if d != nil {
@@ -309,45 +271,7 @@ func (s *Session) advertise(sub *Subscription) {
 	}
 }
 
-// feedGroups gives shared subscriptions what was kept for their members on a lost neighbour. A
-// broker with one peer does not know that peer's groups, and has left the feeding to the peer.
-func (d *directory) feedGroups(listings []*listing) {
-	members := map[string][]*listing{}
-	for _, l := range listings {
-		if l.Group != "" && !l.Fed && (l.Forgotten || d.isAbsent(l.peer)) {
-			members[l.Group] = append(members[l.Group], l)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		to := d.t.dests.FindDurable(message.SharedClientID, name)
-		if to == nil || to.Copying {
-			continue
-		}
-		isUnfed := func(m *message.Message) bool { return !slices.Contains(network.FedGroups(m), name) }
-		first := slices.MinFunc(members[name], func(a, b *listing) int {
-			return cmp.Compare(a.After, b.After)
-		})
-		to.CopyBacklog(dest.Kept{In: d.keptFor(first), After: first.After, Wanted: isUnfed,
-			Copied: func() { d.setFed(members[name]) }})
-	}
-}
-
-func (d *directory) setFed(listings []*listing) {
-	for _, l := range listings {
-		l.Fed = true
-	}
-	d.t.journal.WhenAllDurable(func() { // a crash before this write repeats the copy
-		for _, l := range listings {
-			if d.isListed(l) {
-				d.putListing(l)
-				d.reviewLater(l.peer)
-			}
-		}
-	})
-}
-
-// adoptDevice is adoptOffline for an MQTT session.
-func (s *Session) adoptDevice(cl *claim, latest *offer, resumed bool) {
+func (s *Device) adoptOffline(cl *claim, latest *offer, resumed bool) {
 	h := &s.header
 	owners := s.encodedOwners()
 	maps.Copy(owners, latest.Owners)
@@ -356,7 +280,7 @@ func (s *Session) adoptDevice(cl *claim, latest *offer, resumed bool) {
 	h.Adopted = true
 	h.Partial = latest.Partial
 	s.SetExpiry(latest.Expiry)
-	s.succeedDevice(cl, resumed)
+	s.succeed(cl, resumed)
 	for _, offered := range latest.Subscriptions {
 		if sub := s.subscriptions[offered.Filter]; sub != nil && !sub.ownsDurable() {
 			sub = new(*sub)
@@ -367,10 +291,11 @@ func (s *Session) adoptDevice(cl *claim, latest *offer, resumed bool) {
 	}
 	for _, sub := range s.Subscriptions() {
 		s.continueOwner(sub, owners[sub.Filter])
+		s.announceOwner(sub, owners[sub.Filter])
 		s.advertise(sub)
 	}
 	h.OfflineSince = s.t.rt.Wall() - latest.Offline.Milliseconds()
 	s.save()
 	s.reviewConnect(cl)
-	s.t.scheduleExpiry(s)
+	s.t.scheduleExpiry(s.session)
 }

@@ -210,7 +210,7 @@ func (d *directory) subscriberOf(l *listing) network.DurableKey {
 }
 
 // HadLeft implements dest.Moves. It is called on the table of MQTT sessions.
-func (t *Table) HadLeft(subscriber network.DurableKey, peer message.BrokerID, wall int64) bool {
+func (t *table) HadLeft(subscriber network.DurableKey, peer message.BrokerID, wall int64) bool {
 	d := &t.directory
 	id := subscriber.ClientID
 	if mayFollow(subscriber) {
@@ -268,7 +268,7 @@ func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
 	var isListedFor bool
 	for _, l := range d.byClientID[c.ClientID] {
 		isListedFor = isListedFor || l.peer == c.For
-		isSameSession := !d.t.isMQTT() || (l.Login == c.Login && l.Stamp >= c.Born)
+		isSameSession := l.Login == c.Login && l.Stamp >= c.Born
 		isOfSender := l.peer == sender && isSameSession
 		if isOfSender && c.State != roaming.Left && c.User == "" && c.Stamp > l.Stamp {
 			l.Stamp = c.Stamp // the neighbour lists a subscription only when it arrives

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
-	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -32,7 +30,7 @@ type note struct {
 	Offer    *offer    `json:"offer,omitempty"`
 	Pull     *pull     `json:"pull,omitempty"`
 	Progress *progress `json:"progress,omitempty"`
-	// Kept and Yield are offers that precede the move; see kept.go and subscriber_retire.go.
+	// Kept and Yield are offers that precede the move; see kept.go and retire.go.
 	Kept     *offer    `json:"kept,omitempty"`
 	Yield    *offer    `json:"yield,omitempty"`
 	Apart    bool      `json:"apart,omitempty"` // the client id belongs to different devices
@@ -43,6 +41,9 @@ type note struct {
 	// Synced is directory.synced, for a neighbour.
 	Synced roaming.Stamp `json:"synced,omitempty"`
 }
+
+// earlyOffer returns Kept or Yield, or nil if the note has neither.
+func (n *note) earlyOffer() *offer { return cmp.Or(n.Kept, n.Yield) }
 
 func (n note) encode() []byte {
 	text, _ := json.Marshal(n) // these structs have only strings and numbers
@@ -71,7 +72,7 @@ type offer struct {
 	User string `json:"user,omitempty"`
 	// Forgotten is the time before which Consumed may have gaps, in ms since the epoch.
 	Forgotten int64 `json:"forgotten,omitempty"`
-	// Marked is subscriber.marked, as an encoded audit.Digest.
+	// Marked is history.marked, as an encoded audit.Digest.
 	Marked [2][]byte `json:"marked,omitzero"`
 	// Marks means that the sender applies pull.Gap.
 	Marks bool `json:"marks,omitempty"`
@@ -160,12 +161,13 @@ type progress struct {
 }
 
 // send sends a note, and reports whether it is small enough for a released broker.
-func (s *Session) send(to roaming.Route, n note) (whole bool) {
-	n.ClientID, n.Login = s.header.ClientID, s.claim().Login
+func (s *session) send(to roaming.Route, n note) (whole bool) {
+	n.ClientID = s.header.ClientID
+	n.Login = s.claim().Login
 	return s.t.send(to, n)
 }
 
-func (t *Table) send(to roaming.Route, n note) (whole bool) {
+func (t *table) send(to roaming.Route, n note) (whole bool) {
 	text := n.encode()
 	if len(text) > roaming.MaxNoteBytes {
 		t.sendFragments(to, text)
@@ -173,130 +175,4 @@ func (t *Table) send(to roaming.Route, n note) (whole bool) {
 	}
 	t.network.Send(to, text)
 	return true
-}
-
-// Noted implements roaming.Sessions.
-func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
-	var n note
-	if json.Unmarshal(text, &n) != nil {
-		return false
-	}
-	if n.Offer != nil && !n.Offer.valid(n.ClientID) {
-		return false
-	}
-	if t.records == jmsRecords && (n.Apart || (n.Offer != nil && !n.Offer.validForSubscriber())) {
-		return false
-	}
-	if n.Fragment != nil {
-		whole := t.onFragment(n.Fragment, from.Broker())
-		return whole == nil || t.Noted(whole, from)
-	}
-	if n.Holds != nil || n.List != nil || n.Synced != 0 {
-		return t.directory.noted(&n, from)
-	}
-	if n.Kept != nil || n.Yield != nil {
-		return t.notedEarlyOffer(&n, from)
-	}
-	s := t.sessionFor(n.ClientID, n.Login, from)
-	if n.Pull != nil && t.outlivesBrokers() && !t.takesNoPart() {
-		s = t.onKeptPull(&n, from)
-	}
-	x := t.claims[n.ClientID]
-	if x != nil && x.Login != n.Login {
-		x = nil
-	}
-	unknown := s == nil && x == nil
-	switch o := n.Offer; {
-	case t.takesNoPart() || unknown:
-	case o != nil && t.records == jmsRecords && !t.mayOffer(&n, from):
-	case n.Apart:
-		t.setApart(n.ClientID)
-	case o != nil:
-		o.from = from
-		for _, sub := range o.Subscriptions {
-			sub.Stamp = cmp.Or(sub.Stamp, o.Stamp) // a released broker sends none
-		}
-		if x != nil && len(x.offers) < maxOffers {
-			x.offers = append(x.offers, o)
-			// A peer's clean start must not end a session here that the peer may not act on.
-			if s != nil || t.byClientID[n.ClientID] == nil {
-				x.Born = max(x.Born, min(o.Born, x.Stamp))
-			}
-		} else if s != nil && !s.header.left() && !o.Stays {
-			s.acceptLate(o)
-		}
-	case s == nil:
-	case n.Pull != nil:
-		s.onPull(n.Pull, from)
-	case n.Progress != nil:
-		s.onProgress(n.Progress)
-	}
-	return true
-}
-
-// notedEarlyOffer handles a note with Kept or Yield, and reports whether it is valid.
-func (t *Table) notedEarlyOffer(n *note, from roaming.Route) (valid bool) {
-	o := cmp.Or(n.Kept, n.Yield)
-	if !t.outlivesBrokers() {
-		return t.isMQTT() // devices move between brokers with and without the setting
-	}
-	if !t.isValidEarlyOffer(n, o) {
-		return false
-	}
-	o.from = from
-	s, x := t.sessionFor(n.ClientID, n.Login, from), t.claims[n.ClientID]
-	switch {
-	case t.takesNoPart():
-	case n.Kept == nil:
-		t.onYield(n, from)
-	case x != nil && x.Login == n.Login && len(x.kept) < maxOffers:
-		x.kept = append(x.kept, o)
-	case s != nil && !s.header.left():
-		s.acceptKept(o)
-	}
-	return true
-}
-
-func (t *Table) isValidEarlyOffer(n *note, o *offer) bool {
-	if !o.valid(n.ClientID) || o.Lost < 0 || o.Offline < 0 {
-		return false
-	}
-	if t.isMQTT() {
-		return o.Expiry > 0 && n.ClientID != "" && n.ClientID != message.SharedClientID
-	}
-	key := parseSessionID(n.ClientID)
-	isSubscriber := mayFollow(key) && sessionID(key) == n.ClientID && n.Login == ""
-	return isSubscriber && o.validForSubscriber() && len(o.Subscriptions) == 1 && o.Expiry == Never
-}
-
-func (o *offer) valid(clientID string) bool {
-	for filter, stamp := range o.Ended {
-		if len(filter) > maxFilterBytes || !stamp.Valid() {
-			return false
-		}
-	}
-	return o.Stamp.Valid() && o.Generation.Valid() && o.Born <= o.Stamp &&
-		len(o.Sources) <= maxSources && len(o.Flights) <= maxFlights &&
-		(o.Expiry == 0 || len(o.Sources) > 0) &&
-		!slices.ContainsFunc(o.Subscriptions, func(s *Subscription) bool {
-			return s == nil || !s.valid(clientID)
-		}) &&
-		!slices.ContainsFunc(o.Flights, func(f *Flight) bool {
-			return f == nil || f.ID == 0 || f.QoS < 1 || f.QoS > 2
-		})
-}
-
-// valid reports whether the front could have made a subscription for a client.
-func (s *Subscription) valid(clientID string) bool {
-	if s.Filter == "" || len(s.Filter) > maxFilterBytes || s.QoS > 2 ||
-		dest.CheckName(s.topic()) != nil {
-		return false
-	}
-	if s.Shared {
-		return s.Durable == s.Filter && strings.HasPrefix(s.Filter, message.SharedClientID+"/") &&
-			s.Queue == ""
-	}
-	owner, queued, ok := parseQueue(s.Queue)
-	ownQueue := ok && owner == clientID && queued.Topic == s.Topic && s.Durable == ""
-	return s.Queue == "" || ownQueue
 }

@@ -23,7 +23,7 @@ const (
 )
 
 // HasObjection implements roaming.Sessions.
-func (t *Table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
+func (t *table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 	if c.Ending != nil {
 		return t.mayHaveMessagesFor(c.Ending, from)
 	}
@@ -41,7 +41,7 @@ func (t *Table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 // mayHaveMessagesFor reports whether messages for the broker of a session that wants to end still
 // wait here, or may wait on an absent neighbour. They may have passed the successor's broker before
 // the session came there, and then only the old subscription can catch them.
-func (t *Table) mayHaveMessagesFor(e *roaming.Ending, from roaming.Route) bool {
+func (t *table) mayHaveMessagesFor(e *roaming.Ending, from roaming.Route) bool {
 	if t.directory.lostRelayWithin(e.Age) {
 		return true
 	}
@@ -55,7 +55,7 @@ func (t *Table) mayHaveMessagesFor(e *roaming.Ending, from roaming.Route) bool {
 	return false
 }
 
-func (t *Table) networkDurablesOn(topic string) []*dest.Durable {
+func (t *table) networkDurablesOn(topic string) []*dest.Durable {
 	return t.dests.NetworkDurablesOn(message.Destination{Kind: message.Topic, Name: topic})
 }
 
@@ -66,7 +66,7 @@ func leadsTo(m *network.DurableMetadata, to roaming.Route) bool {
 		})
 }
 
-func (t *Table) hasBacklog(d *dest.Durable) bool {
+func (t *table) hasBacklog(d *dest.Durable) bool {
 	q := d.Dest.Queue
 	found := q.PagedOut() > 0
 	check := func(e *queue.Entry) { found = found || t.rt.Mono()-e.Arrived >= backlogAge }
@@ -80,11 +80,11 @@ func (t *Table) hasBacklog(d *dest.Durable) bool {
 
 // isCutOff reports whether this broker keeps a subscription's messages for brokers that it cannot
 // reach, and whose sessions are not in its directory. The client may have come from there.
-func (t *Table) isCutOff(sub *Subscription) bool {
+func (t *table) isCutOff(sub *Subscription) bool {
 	return sub.ownsDurable() && t.isCutOffOn(sub.Topic)
 }
 
-func (t *Table) isCutOffOn(topic string) bool {
+func (t *table) isCutOffOn(topic string) bool {
 	return slices.ContainsFunc(t.networkDurablesOn(topic), func(d *dest.Durable) bool {
 		m := &d.Metadata
 		isRetired := t.network.Directory().State(m.Peer) == network.PeerRetired
@@ -95,7 +95,7 @@ func (t *Table) isCutOffOn(topic string) bool {
 
 // hasOwnObjection reports whether this broker itself suspects that another has the session, or that
 // a message can still come twice.
-func (s *Session) hasOwnObjection() bool {
+func (s *session) hasOwnObjection() bool {
 	if s.header.HasRepeats && !s.isEmpty() {
 		return true
 	}
@@ -107,10 +107,10 @@ func (s *Session) hasOwnObjection() bool {
 			return true
 		}
 	}
-	if s.jms != nil { // its filter names no topic
+	if !s.t.isMQTT() { // a subscriber's filter names no topic
 		return false
 	}
-	for filter := range s.ended { // a copy of the session over there would revive the filter
+	for filter := range s.history.ended { // a copy of the session over there would revive the filter
 		topic := message.Destination{Kind: message.Topic, Name: DestinationName(filter)}
 		if dest.CheckName(topic) == nil && s.t.isCutOffOn(topic.Name) {
 			return true
@@ -120,34 +120,35 @@ func (s *Session) hasOwnObjection() bool {
 }
 
 // reviewConnect applies the echo of a connect to the session's history.
-func (s *Session) reviewConnect(x *claim) {
+func (s *session) reviewConnect(x *claim) {
 	h := &s.header
 	if !s.Stored() || !s.roams() {
 		return
 	}
 	incomplete := x.incomplete || s.hasOwnObjection()
 	if !incomplete && h.Generation != 0 && h.Stamp.Since(h.Generation) >= s.t.cfg.FollowTimeout {
-		s.startGeneration()
+		s.history.startGeneration()
 	}
 	if incomplete || h.Unsettled || s.arrival != nil {
-		s.unsettle()
+		s.history.unsettle()
 		s.save()
 	}
 }
 
 // askLater asks whether the session is settled, once its earlier brokers can have ended theirs.
-func (s *Session) askLater() {
-	if s.asking != nil {
+func (h *history) askLater() {
+	s := h.s
+	if h.asking != nil {
 		return
 	}
-	s.asking = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
-		s.asking = nil
-		s.askLater()
-		asked := s.asking
+	h.asking = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
+		h.asking = nil
+		h.askLater()
+		asked := h.asking
 		echoed := func(incomplete bool) {
 			// Another timer means that the session has connected, left or ended meanwhile.
-			if s.asking == asked && !incomplete && !s.hasOwnObjection() && !s.t.rt.Stopping() {
-				s.settle()
+			if h.asking == asked && !incomplete && !s.hasOwnObjection() && !s.t.rt.Stopping() {
+				h.settle()
 				s.save()
 				s.endIfUnused()
 			}
@@ -159,7 +160,7 @@ func (s *Session) askLater() {
 }
 
 // tellEarlierBrokers makes them repeat their offers, so that they hear of the current filters.
-func (s *Session) tellEarlierBrokers() {
+func (s *session) tellEarlierBrokers() {
 	if s.arrival == nil || s.telling != nil {
 		return
 	}
@@ -169,22 +170,10 @@ func (s *Session) tellEarlierBrokers() {
 	})
 }
 
-// ending returns what a session that has left asks about before it ends.
-func (s *Session) ending() *roaming.Ending {
-	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
-	e := &roaming.Ending{Age: max(0, age)}
-	for _, sub := range s.Subscriptions() {
-		if sub.Durable != "" {
-			e.Topics = append(e.Topics, sub.Topic)
-		}
-	}
-	return e
-}
-
 // continueFrom makes the subscriptions to some topics take messages from before they were made on
 // this broker. Until now an earlier broker has caught those, and has known which of them the client
 // had had there.
-func (s *Session) continueFrom(topics []string) {
+func (s *session) continueFrom(topics []string) {
 	continued := map[string]bool{}
 	for _, topic := range topics {
 		continued[topic] = true

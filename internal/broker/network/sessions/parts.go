@@ -2,14 +2,11 @@ package sessions
 
 import (
 	"slices"
-	"strconv"
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
-	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
-	"hopwire/internal/store"
 )
 
 // partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
@@ -41,25 +38,17 @@ func (s *Subscription) part(stamp roaming.Stamp) (name string) {
 }
 
 // durable returns one of the client's durable subscriptions, or nil.
-func (s *Session) durable(name string) *dest.Durable {
-	return s.t.dests.FindDurable(s.owner(), name)
-}
-
-// owner returns the client id of the session's durable subscriptions.
-func (s *Session) owner() string {
-	if s.jms != nil {
-		return s.jms.key.ClientID
-	}
-	return s.header.ClientID
+func (s *session) durable(name string) *dest.Durable {
+	return s.t.dests.FindDurable(s.owner, name)
 }
 
 // durableSubscriptions returns the subscriptions that have a durable subscription of their own.
-func (s *Session) durableSubscriptions() []*Subscription {
+func (s *session) durableSubscriptions() []*Subscription {
 	return slices.DeleteFunc(s.Subscriptions(), func(x *Subscription) bool { return !x.ownsDurable() })
 }
 
 // durablesOf returns the durable subscriptions of a subscription, by their stamps as sources.
-func (s *Session) durablesOf(sub *Subscription) (all []*dest.Durable, stamps []roaming.Stamp) {
+func (s *session) durablesOf(sub *Subscription) (all []*dest.Durable, stamps []roaming.Stamp) {
 	own := part{Name: sub.Durable}
 	if sub.part(livePart) != "" {
 		own.Stamp = s.header.Stamp
@@ -75,7 +64,7 @@ func (s *Session) durablesOf(sub *Subscription) (all []*dest.Durable, stamps []r
 
 // freeze lets only one durable subscription of each filter get what is published, and says which of
 // them may make dead letters of expired messages.
-func (s *Session) freeze() {
+func (s *session) freeze() {
 	h := &s.header
 	// Without the setting, no message can follow. The successor collects the new ones.
 	isSuperseded := h.left() && h.Taken && s.t.network.Scope() == roaming.Alone
@@ -99,119 +88,29 @@ func (s *Session) freeze() {
 	}
 }
 
-// createDurable creates a durable subscription for a filter, and returns its name.
-func (s *Session) createDurable(sub *Subscription, isPart bool) string {
-	if s.jms != nil {
-		return s.createForSubscriber(sub, isPart)
-	}
-	name := DurableName(sub.Filter, max(1, sub.QoS))
-	unusable := isPart || s.durable(name) != nil
-	for n := 1; unusable; n++ {
-		name = partPrefix + strconv.Itoa(n) + ":" + sub.Filter
-		unusable = s.durable(name) != nil
-	}
-	s.t.dests.CreateDurableFor(s.rights, sub.topic(),
-		store.Subscription{ClientID: s.header.ClientID, Name: name})
-	return name
-}
-
-// createForSubscriber is createDurable in Subscribers. A part's name is never used twice, because
-// the store may still know the subscription by it; see setAside.
-func (s *Session) createForSubscriber(sub *Subscription, isPart bool) string {
-	name := s.jms.key.Name
-	if isPart {
-		name = partPrefix + strconv.FormatUint(uint64(s.t.journal.NextID()), 10) + ":" + name
-	}
-	if s.durable(name) != nil {
-		return name
-	}
-	owner := s.jms.owner
-	if main := s.durable(s.jms.key.Name); main != nil {
-		owner = main.Owner()
-	}
-	s.t.dests.CreateDurableFor(s.rights, sub.topic(), store.Subscription{ClientID: s.owner(),
-		Name: name, Selector: sub.Selector, NoLocal: sub.NoLocal})
-	if s.rights == nil { // the subscriber has not been here since the start
-		s.durable(name).ContinueOwner(owner)
-	}
-	return name
-}
-
-// setAside gives a subscription an empty Durable in place of d, and returns the name that d has
-// afterwards. The client of Subscribers knows the name of its Durable, so that name must stay.
-func (s *Session) setAside(sub *Subscription, d *dest.Durable) (name string) {
-	d.Successor = nil
-	if s.jms == nil {
-		sub.Durable = s.createDurable(sub, false)
-	} else {
-		d.History = nil
-		d.SwapNames(s.durable(s.createDurable(sub, true)))
-	}
-	return d.Key.Name
-}
-
-// correctName moves the messages of an idle subscription that setAside has renamed into one whose
-// header has its name. Releases before 0.5.0 find a subscription only by its header.
-func (s *Session) correctName() {
-	t, h := s.t, &s.header
-	if s.jms == nil || t.byClientID[h.ClientID] != s || t.claims[h.ClientID] != nil {
-		return
-	}
-	old, d := s.subscriptions[jmsFilter], s.durable(s.jms.key.Name)
-	if old == nil || d == nil || !d.IsRenamed() || d.InUse() {
-		return
-	}
-	isMoving := h.left() || len(h.Sources) > 0 || len(old.Parts) > 0
-	inTransaction := d.Dest.Queue.Withheld() > 0
-	d.Dest.Queue.EachHeld(func(*queue.Entry) { inTransaction = true })
-	if isMoving || inTransaction || (t.rt.Stopping() && d.Size() > 0) {
-		return
-	}
-	defer t.journal.End(t.journal.Begin())
-	s.jms.owner = d.Owner()
-	d.History = nil
-	d.Successor = nil
-	d.RevertName()
-	sub := new(*old)
-	sub.Parts = []part{{Name: d.Key.Name, Stamp: livePart}}
-	s.createDurable(sub, false)
-	s.store(sub)
-	h.Sources = []source{t.liveSource()}
-	s.save()
-	s.freeze()
-	// The new durable subscription must mark the same late arrivals as the one that it replaces.
-	s.applyGap()
-	s.applyOffers()
-	if s.arrival == nil {
-		s.arrive()
-	} else {
-		t.network.Flood(s.claim(), nil) // the earlier brokers need the new address
-	}
-	s.resumeArrival(nil)
-}
-
 // makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.
 // before is the stamp of the connection for which it has had its Durable.
-func (s *Session) makeRoom(old *Subscription, before roaming.Stamp) {
+func (s *session) makeRoom(old *Subscription, before roaming.Stamp) {
 	sub := new(*old)
 	switch d := s.durable(sub.Durable); {
 	case d == nil:
-		sub.Durable = s.createDurable(sub, false)
+		sub.Durable = s.client.createDurable(sub, false)
 	case d.Size() > 0:
 		if sub.part(livePart) == "" { // Durable gets what is published, and goes on doing so
 			before = livePart
 		}
-		older := part{Name: s.setAside(sub, d), Stamp: before}
+		d.Successor = nil
+		older := part{Name: s.client.setAside(sub, d), Stamp: before}
 		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, older)
 	}
 	if sub.part(livePart) == "" {
-		sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.createDurable(sub, true)})
+		sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.client.createDurable(sub, true)})
 	}
 	s.store(sub)
 }
 
 // dropPart deletes a part that is empty.
-func (s *Session) dropPart(filter, name string) {
+func (s *session) dropPart(filter, name string) {
 	sub := s.subscriptions[filter]
 	if sub == nil {
 		return
@@ -228,14 +127,28 @@ func (s *Session) dropPart(filter, name string) {
 }
 
 // deleteParts deletes the parts of a subscription that has ended.
-func (s *Session) deleteParts(sub *Subscription) {
+func (s *session) deleteParts(sub *Subscription) {
 	for _, p := range sub.Parts {
 		d := s.durable(p.Name)
 		if d != nil && d.HandingOver() {
 			d.Bridge.Close("the subscriber has unsubscribed")
 		}
 		if d != nil && !d.InUse() {
-			d.Remove(message.Unsubscribed, s.whyRemoved())
+			d.Remove(message.Unsubscribed, s.t.whyRemoved)
 		}
 	}
 }
+
+// isEmpty reports whether the session's durable subscriptions have no messages.
+func (s *session) isEmpty() bool {
+	for _, sub := range s.durableSubscriptions() {
+		all, _ := s.durablesOf(sub)
+		if slices.ContainsFunc(all, func(d *dest.Durable) bool { return !isDrained(d) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// isDrained reports whether a durable subscription has no message, and is not about to get some.
+func isDrained(d *dest.Durable) bool { return d.Size() == 0 && !d.Copying }

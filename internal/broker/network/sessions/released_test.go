@@ -41,7 +41,7 @@ func TestTheRecordsAboutOutagesKeepTheirBytes(t *testing.T) {
 		"created":2}`)
 	golden.JSON[directoryRecord](t, `{"version":1, "peer":"ID:b", "entry":{"relays":true, "lost":3},
 		"listing":{"clientId":"D", "login":"u", "topic":"a.*", "stamp":4, "left":true, "after":5}}`)
-	d := directory{t: &Table{records: mqttRecords}}
+	d := directory{t: &table{records: mqttRecords}}
 	keys := [...]string{historyRecordKey("a/+", 7), endedKey, d.key("ID:b", "D", "a.*")}
 	if keys != [...]string{"/c/7/a/+", "/u/", "mqtt-peer/2fcf58dd796d1b41012ef3a0977246cc"} {
 		t.Errorf("the keys are %q", keys)

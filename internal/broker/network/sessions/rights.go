@@ -1,19 +1,16 @@
 package sessions
 
 import (
-	"maps"
 	"slices"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/policy"
 )
 
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
 // it. A user other than the session's must be allowed to read all that it subscribes to.
 // Anybody may resume a session that has no user, but only provisionally without that right.
-func (s *Session) checkUser(r *access.Rights, ends bool) error {
+func (s *Device) checkUser(r *access.Rights, ends bool) error {
 	if r == nil || s.hasUser() && r.IsUser(s.header.User) || !s.hasUser() && !ends {
 		return nil
 	}
@@ -27,9 +24,9 @@ func (s *Session) checkUser(r *access.Rights, ends bool) error {
 	return nil
 }
 
-func (s *Session) hasUser() bool { return s.header.User != "" && !s.header.Provisional }
+func (s *session) hasUser() bool { return s.header.User != "" && !s.header.Provisional }
 
-func (s *Session) mayTake(r *access.Rights, sub *Subscription, ends bool) bool {
+func (s *session) mayTake(r *access.Rights, sub *Subscription, ends bool) bool {
 	switch d := s.t.dests.FindDurable(s.header.ClientID, sub.Durable); {
 	case sub.Queue != "":
 		return r.Has(access.Read, sub.queue())
@@ -79,7 +76,7 @@ func (s *Subscription) withRights(r *access.Rights) *Subscription {
 }
 
 // applyRights records the rights of a user who connects to an offline session.
-func (s *Session) applyRights(r *access.Rights) {
+func (s *Device) applyRights(r *access.Rights) {
 	provisional := false
 	for _, old := range s.Subscriptions() {
 		if r != nil && !s.hasUser() && !s.mayTake(r, old, false) {
@@ -89,96 +86,4 @@ func (s *Session) applyRights(r *access.Rights) {
 		}
 	}
 	s.rights, s.header.Provisional = r, provisional
-}
-
-// group is the sessions that have one shared subscription.
-type group struct {
-	members int
-	// reads has the names and patterns that the members receive. With a right by {user}, each member
-	// has its own.
-	reads   map[string]*groupRead
-	index   nameindex.Index[*groupRead]
-	found   []*groupRead // the buffer for lookups in index
-	created uint64       // the last groupRead.number
-}
-
-// groupRead is a name or pattern that some members of a group receive.
-type groupRead struct {
-	topics  message.Destination
-	members int
-	number  uint64
-}
-
-// Number implements lists.Numbered.
-func (r *groupRead) Number() uint64 { return r.number }
-
-func (t *Table) joinGroup(sub *Subscription) {
-	g := t.groups[sub.Durable]
-	if g == nil {
-		g = &group{reads: map[string]*groupRead{}}
-		t.groups[sub.Durable] = g
-	}
-	g.members++
-	for _, name := range sub.reads() {
-		r := g.reads[name]
-		if r == nil {
-			g.created++
-			r = &groupRead{topics: message.Destination{Kind: message.Topic, Name: name}, number: g.created}
-			g.reads[name] = r
-			for _, topic := range r.topics.Split() {
-				nameindex.Add(&g.index, topic, r)
-			}
-		}
-		r.members++
-	}
-	t.GroupChanged.Notify(sub.Durable)
-}
-
-func (t *Table) leaveGroup(sub *Subscription) {
-	defer t.GroupChanged.Notify(sub.Durable)
-	g, narrowed := t.groups[sub.Durable], false
-	if g.members--; g.members == 0 {
-		delete(t.groups, sub.Durable)
-		return
-	}
-	for _, name := range sub.reads() {
-		r := g.reads[name]
-		r.members--
-		if r.members == 0 {
-			for _, topic := range r.topics.Split() {
-				nameindex.Remove(&g.index, topic, r)
-			}
-			delete(g.reads, name)
-			narrowed = true
-		}
-	}
-	if d := t.dests.FindDurable(message.SharedClientID, sub.Durable); d != nil && narrowed {
-		d.MembersNarrowed()
-	}
-}
-
-// HasGroup reports whether a session has a shared subscription.
-func (t *Table) HasGroup(name string) bool { return t.groups[name] != nil }
-
-// GroupTopics returns the sorted names and patterns that the sessions of a group receive.
-func (t *Table) GroupTopics(name string) []string {
-	if g := t.groups[name]; g != nil {
-		return slices.Sorted(maps.Keys(g.reads))
-	}
-	return nil
-}
-
-// GroupReads implements dest.Groups.
-func (t *Table) GroupReads(name string, topic message.Destination) (reads, exists bool) {
-	g := t.groups[name]
-	if g == nil {
-		return false, false
-	}
-	g.found = nameindex.Into(&g.index, g.found, topic)
-	for _, r := range g.found {
-		if policy.Matches(r.topics, topic) {
-			return true, true
-		}
-	}
-	return false, true
 }

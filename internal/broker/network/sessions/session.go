@@ -17,37 +17,25 @@ import (
 // Never is the expiry interval of a session that does not expire.
 const Never = math.MaxUint32
 
-// Session is the state of one client id. Only the connection attached to it calls its methods. They
-// never cause output, so they may be called from within a call of the broker to the front.
-type Session struct {
-	t      *Table
+// session is the state of one client id that does not depend on the client's protocol.
+type session struct {
+	t      *table
+	client client
 	header header
 	key    string // key of the header record; "" while the session is not stored
+	owner  string // the client id of its durable subscriptions
 
 	conn   *conn.Conn     // nil while the client is offline
 	front  Front          // of conn
 	rights *access.Rights // of the latest connection since the start, or nil
-	will   *pendingWill
+	since  time.Duration  // of the connect; monotonic
 	expiry loop.Timer
+	// announced is the session's stamp when a subscription last began, left or returned, or 0.
+	announced roaming.Stamp
 
 	subscriptions map[string]*Subscription // by filter
-	received      map[uint16]string        // the sender's user, as in header.User
-	flights       map[uint16]*Flight
-	lastID        uint16
-	lastOrder     uint64
-
-	since, heard time.Duration // of the connect and the last packet; monotonic
-	streak       takeoverStreak
-	probe        *probe // of the current connection, or nil
-
-	// See history.go.
-	histories  map[string]*history      // by filter
-	ended      map[string]roaming.Stamp // by filter; see recordEnd
-	unfinished map[unfinished]bool
-	asking     loop.Timer // see askLater
-	telling    loop.Timer // see tellEarlierBrokers
-
-	jms *subscriber // nil for a session of MQTT
+	history       history
+	telling       loop.Timer // see tellEarlierBrokers
 
 	// At most one of these is set.
 	arrival   *arrival
@@ -110,36 +98,12 @@ type Subscription struct {
 // is offline, in a queue or an unshared durable subscription.
 func (s *Subscription) KeepsOwn() bool { return s.Queue != "" || s.Durable != "" && !s.Shared }
 
-// Flight is an in-flight delivery: a QoS 1 or 2 PUBLISH that the client has not fully acknowledged.
-type Flight struct {
-	ID       uint16 `json:"id"`
-	QoS      uint8  `json:"qos"`
-	Order    uint64 `json:"order"`
-	Released bool   `json:"released,omitempty"` // PUBREC has arrived, and the message is consumed
-
-	Filter     string            `json:"filter,omitempty"`
-	Message    message.MessageID `json:"message,omitzero"`
-	Expiration int64             `json:"expiration,omitempty"` // of the message
-}
-
-// Expiry returns for how many seconds the session outlives its connection.
-func (s *Session) Expiry() uint32 { return s.header.Expiry }
-
-// SetExpiry sets for how many seconds the session outlives its connection. A provisional user
-// cannot shorten that time.
-func (s *Session) SetExpiry(seconds uint32) {
-	if h := &s.header; seconds > h.Expiry || (seconds < h.Expiry && !h.Provisional) {
-		h.Expiry = seconds
-		s.announceChange()
-	}
-}
-
 // Stored reports whether the session is in the store.
-func (s *Session) Stored() bool { return s.key != "" }
+func (s *session) Stored() bool { return s.key != "" }
 
 // WhenStored calls f once all changes so far are durable. If the session is stored, f runs in a
 // separate loop event; otherwise it runs immediately.
-func (s *Session) WhenStored(f func()) {
+func (s *session) WhenStored(f func()) {
 	if !s.Stored() {
 		f()
 		return
@@ -148,31 +112,42 @@ func (s *Session) WhenStored(f func()) {
 }
 
 // Subscriptions returns the subscriptions, sorted by filter. They must not be modified.
-func (s *Session) Subscriptions() []*Subscription {
+func (s *session) Subscriptions() []*Subscription {
 	return slices.SortedFunc(maps.Values(s.subscriptions), func(a, b *Subscription) int {
 		return cmp.Compare(a.Filter, b.Filter)
 	})
 }
 
-// Subscription returns the subscription of a filter, or nil.
-func (s *Session) Subscription(filter string) *Subscription { return s.subscriptions[filter] }
-
-// SubscriptionCount returns the number of subscriptions.
-func (s *Session) SubscriptionCount() int { return len(s.subscriptions) }
-
-// Subscribe adds a subscription. It may replace one with the same filter, provided that the old one
-// has the same Durable and Queue or has neither.
-func (s *Session) Subscribe(sub *Subscription) {
+// subscribe adds a subscription that the client has asked for, or replaces the one of its filter.
+// It reports whether the subscription has just got a durable subscription of its own.
+func (s *session) subscribe(sub *Subscription) (isNewDurable bool) {
 	old := s.subscriptions[sub.Filter]
 	sub.Stamp = s.header.Stamp
 	s.set(sub)
-	if sub.ownsDurable() && (old == nil || !old.ownsDurable()) {
-		s.subscribedAnew(sub)
+	if !sub.ownsDurable() || (old != nil && old.ownsDurable()) || !s.roams() {
+		return false
 	}
+	if !s.header.Unsettled && (s.continuedListing(sub) != nil || s.t.isCutOff(sub)) {
+		s.history.unsettle()
+		s.save()
+	}
+	return true
 }
 
-// set is Subscribe for a subscription that the client has not just asked for.
-func (s *Session) set(sub *Subscription) {
+// continuedListing returns the listing of a neighbour's subscription that a new subscription of the
+// client continues, or nil.
+func (s *session) continuedListing(sub *Subscription) *listing {
+	h := &s.header
+	l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
+	// A session that had left may have had the neighbour's messages on a third broker.
+	if l == nil || l.Left || l.Stamp < max(h.Born, s.history.ended[sub.Filter]) {
+		return nil
+	}
+	return l
+}
+
+// set is subscribe for a subscription that the client has not just asked for.
+func (s *session) set(sub *Subscription) {
 	if s.conn != nil {
 		sub = sub.withRights(s.conn.Rights)
 	}
@@ -182,7 +157,7 @@ func (s *Session) set(sub *Subscription) {
 		sub.Made = old.Made
 	}
 	isNew := old == nil || old.Durable == ""
-	isListedInFull := s.jms == nil && s.t.outlivesBrokers() && sub.Durable != ""
+	isListedInFull := s.t.isMQTT() && s.t.outlivesBrokers() && sub.Durable != ""
 	if isNew && isListedInFull {
 		sub.Made = s.t.directory.nextMade()
 	}
@@ -192,12 +167,12 @@ func (s *Session) set(sub *Subscription) {
 	}
 }
 
-func (s *Session) store(sub *Subscription) {
+func (s *session) store(sub *Subscription) {
 	s.add(sub)
 	s.put(subscriptionKey+sub.Filter, sub)
 }
 
-func (s *Session) add(sub *Subscription) {
+func (s *session) add(sub *Subscription) {
 	if s.subscriptions == nil {
 		s.subscriptions = map[string]*Subscription{}
 	}
@@ -213,125 +188,80 @@ func (s *Session) add(sub *Subscription) {
 // Unsubscribe removes a subscription, whose consumer must be closed, and deletes its messages.
 // The filter need not have one here, because another broker may. Unlike the other methods,
 // Unsubscribe must not be called while the broker is calling the front.
-func (s *Session) Unsubscribe(filter string) {
-	s.forgetUnfinished(filter)
+func (s *session) Unsubscribe(filter string) {
+	s.history.forgetUnfinished(filter)
 	sub := s.subscriptions[filter]
 	if sub != nil && (!s.header.Provisional || s.mayTake(s.rights, sub, true)) {
 		s.remove(sub)
 	}
 	inNetwork := s.t.network.Joined() || len(s.t.directory.peers) > 0
 	mayBeElsewhere := inNetwork && s.Stored() && s.roams() && len(filter) <= maxFilterBytes
-	tooMany := sub == nil && len(s.ended) >= maxUnknownEnded
+	tooMany := sub == nil && len(s.history.ended) >= maxUnknownEnded
 	if !mayBeElsewhere || s.header.Provisional || tooMany {
 		return
 	}
-	s.recordEnd(filter, s.header.Stamp)
+	s.history.recordEnd(filter, s.header.Stamp)
 	if !s.header.Unsettled {
-		s.unsettle()
+		s.history.unsettle()
 		s.save()
 	}
 	s.tellEarlierBrokers()
 }
 
-func (s *Session) remove(sub *Subscription) {
+func (s *session) remove(sub *Subscription) {
 	delete(s.subscriptions, sub.Filter)
-	s.forgetHistory(sub.Filter)
+	s.history.forget(sub.Filter)
 	s.announce(sub)
 	s.delete(subscriptionKey + sub.Filter)
 	s.deleteMessages(sub)
 	s.deleteParts(sub)
 }
 
-// HasReceived reports whether a QoS 2 PUBLISH with this packet id was accepted and its PUBREL has
-// not arrived yet.
-func (s *Session) HasReceived(id uint16) bool {
-	_, ok := s.received[id]
-	return ok
+// forget removes a subscription whose messages have been deleted. Its parts are deleted later,
+// because the caller may be iterating over the destinations.
+func (s *session) forget(sub *Subscription) {
+	delete(s.subscriptions, sub.Filter)
+	s.history.forget(sub.Filter)
+	s.announce(sub)
+	s.delete(subscriptionKey + sub.Filter)
+	s.t.rt.Soon(func() { s.deleteParts(sub) })
 }
 
-// Receive records the id of a PUBLISH of QoS 2, and reports whether it is new. It is meant for
-// message.ConditionalSend.
-func (s *Session) Receive(id uint16) bool {
-	if s.HasReceived(id) {
-		return false
+// deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
+// another client uses it or the session's user may not delete it.
+func (s *session) deleteMessages(sub *Subscription) {
+	t := s.t
+	if sub.Shared {
+		t.leaveGroup(sub)
+		return
 	}
-	if s.received == nil {
-		s.received = map[uint16]string{}
+	d := s.durable(sub.Durable)
+	if d != nil && d.CheckDelete(s.rights) == nil {
+		if d.HandingOver() {
+			d.Bridge.Close("the subscriber has unsubscribed")
+		}
+		if !d.InUse() {
+			d.Remove(message.Unsubscribed, s.t.whyRemoved)
+		}
 	}
-	s.received[id] = s.header.User
-	if s.Stored() {
-		s.t.journal.PutRecord(s.key+idKey(receivedKey, id), []byte(s.header.User), nil)
-	}
-	return true
-}
-
-// Reuse frees a packet id that another user has left unreleased. It is for a PUBLISH without the
-// DUP flag, which cannot repeat that user's, and would be confirmed and dropped as a duplicate.
-func (s *Session) Reuse(id uint16) {
-	if user := s.received[id]; user != "" && user != s.header.User {
-		s.Forget(id)
-	}
-}
-
-// Forget handles a PUBREL by removing the packet id. The client may reuse the id as soon as it
-// receives the PUBCOMP, so the PUBCOMP must wait for WhenStored.
-func (s *Session) Forget(id uint16) {
-	if s.HasReceived(id) {
-		delete(s.received, id)
-		s.delete(idKey(receivedKey, id))
+	q := t.dests.Find(sub.queue())
+	if q != nil && !sub.KeepQueue {
+		// The error means that the queue has other consumers.
+		_ = q.RemoveFor(false, message.Unsubscribed, "its MQTT subscription has ended")
 	}
 }
 
-// Flights returns the unfinished deliveries in the order of their first transmission.
-func (s *Session) Flights() []*Flight {
-	return slices.SortedFunc(maps.Values(s.flights), func(a, b *Flight) int {
-		return cmp.Compare(a.Order, b.Order)
-	})
-}
-
-// InFlight reports whether an unfinished delivery has that packet id.
-func (s *Session) InFlight(id uint16) bool { return s.flights[id] != nil }
-
-// Begin assigns an unused packet id to a delivery; the caller must ensure that one exists. At QoS
-// 2, the PUBLISH must wait for WhenStored.
-func (s *Session) Begin(filter string, qos uint8, m *message.Message) *Flight {
-	for s.lastID++; s.lastID == 0 || s.flights[s.lastID] != nil; {
-		s.lastID++
+// revoke ends a subscription that the client has unsubscribed on another broker. If the client has
+// subscribed there again, that subscription may have messages that it has had here.
+func (s *session) revoke(sub *Subscription, keepsHistory bool) {
+	if s.conn != nil {
+		s.front.Removed(sub.Filter)
+		s.history.forgetUnfinished(sub.Filter)
 	}
-	f := &Flight{ID: s.lastID, QoS: qos, Order: s.lastOrder + 1, Filter: filter, Message: m.ID,
-		Expiration: m.Expiration}
-	s.addFlight(f)
-	s.putFlight(f)
-	return f
-}
-
-func (s *Session) addFlight(f *Flight) {
-	if s.flights == nil {
-		s.flights = map[uint16]*Flight{}
-	}
-	s.flights[f.ID] = f
-	if f.Order > s.lastOrder {
-		s.lastID, s.lastOrder = f.ID, f.Order
-	}
-}
-
-func (s *Session) putFlight(f *Flight) {
-	if f.QoS == 2 && s.Stored() {
-		s.put(idKey(flightKey, f.ID), f)
-	}
-}
-
-// Release handles a PUBREC. The caller must acknowledge the message in the same loop event, so that
-// the release and the acknowledgement are stored together. The PUBREL must wait for WhenStored.
-func (s *Session) Release(f *Flight) {
-	*f = Flight{ID: f.ID, QoS: f.QoS, Order: f.Order, Released: true}
-	s.putFlight(f)
-}
-
-// Finish frees the packet id of a delivery.
-func (s *Session) Finish(f *Flight) {
-	delete(s.flights, f.ID)
-	if f.QoS == 2 {
-		s.delete(idKey(flightKey, f.ID))
+	acknowledged := s.history.consumed[sub.Filter]
+	s.remove(sub)
+	if acknowledged != nil && keepsHistory {
+		acknowledged.unsaved = true
+		s.history.consumed[sub.Filter] = acknowledged
 	}
 }

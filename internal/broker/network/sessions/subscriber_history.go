@@ -20,7 +20,7 @@ import (
 
 // consumerHistory is the dest.History of a session of Subscribers.
 type consumerHistory struct {
-	s *Session
+	s *subscriber
 	d *dest.Durable
 }
 
@@ -31,65 +31,65 @@ func unfinishedOf(m *message.Message) unfinished {
 // Consumed implements dest.History.
 func (c consumerHistory) Consumed(e *queue.Entry) {
 	s, m := c.s, e.Message
-	if len(s.jms.delivered) > 0 {
-		delete(s.jms.delivered, unfinishedOf(m))
+	if len(s.delivered) > 0 {
+		delete(s.delivered, unfinishedOf(m))
 	}
 	if !s.header.left() {
-		s.Consumed(jmsFilter, &m.ID, m.Destination)
+		s.history.add(jmsFilter, &m.ID, m.Destination)
 	}
 }
 
 // withheld remembers a message that waits for the outcome of an XA branch of the previous run.
-func (x *Subscribers) withheld(w dest.Withheld) {
-	s := x.sessionOfPart(w.Sub)
+func (t *Subscribers) withheld(w dest.Withheld) {
+	s := t.sessionOfPart(w.Sub)
 	if s == nil {
 		return
 	}
-	if s.jms.withheld == nil {
-		s.jms.withheld = map[unfinished]dest.Withheld{}
+	if s.withheld == nil {
+		s.withheld = map[unfinished]dest.Withheld{}
 	}
-	s.jms.withheld[unfinished{jmsFilter, w.ID, w.Topic.Name}] = w
+	s.withheld[unfinished{jmsFilter, w.ID, w.Topic.Name}] = w
 }
 
 // withheldConsumed is Consumed for such a branch. The subscriber need not have connected since the
 // start, so the subscription may have no History yet.
-func (x *Subscribers) withheldConsumed(w dest.Withheld) {
-	s := x.sessionOfPart(w.Sub)
+func (t *Subscribers) withheldConsumed(w dest.Withheld) {
+	s := t.sessionOfPart(w.Sub)
 	if s == nil {
 		return
 	}
-	delete(s.jms.withheld, unfinished{jmsFilter, w.ID, w.Topic.Name})
+	delete(s.withheld, unfinished{jmsFilter, w.ID, w.Topic.Name})
 	if !s.header.left() {
-		s.Consumed(jmsFilter, &w.ID, w.Topic)
+		s.history.add(jmsFilter, &w.ID, w.Topic)
 	}
 }
 
 // isWithheld reports whether such a branch holds another copy of a message.
-func (s *Session) isWithheld(m *message.Message) bool {
-	w, was := s.jms.withheld[unfinishedOf(m)]
+func (s *subscriber) isWithheld(m *message.Message) bool {
+	w, was := s.withheld[unfinishedOf(m)]
 	return was && w.Lasts()
 }
 
 // Repeats implements dest.History.
 func (c consumerHistory) Repeats(e *queue.Entry) bool {
 	s, m := c.s, e.Message
-	s.jms.hasOwnMarks = false // the consumer may give the message back
-	h := s.historyOf(jmsFilter)
+	s.history.hasOwnMarks = false // the consumer may give the message back
+	h := s.history.of(jmsFilter)
 	if !s.header.Unsettled || h == nil {
 		return false
 	}
 	// The first copy stays until it is acknowledged, so the second is not needed. One that was
 	// postponed is gone, and the redeliveryPlugin brings it back.
-	first, wasDelivered := s.jms.delivered[unfinishedOf(m)]
+	first, wasDelivered := s.delivered[unfinishedOf(m)]
 	isSecond := wasDelivered && first != e.Seq && c.d.Dest.Queue.HeldEntry(first) != nil
 	if isSecond || s.isWithheld(m) || h.Has(m) {
 		return true
 	}
-	if s.jms.delivered == nil {
-		s.jms.delivered = map[unfinished]uint64{}
+	if s.delivered == nil {
+		s.delivered = map[unfinished]uint64{}
 	}
-	s.jms.delivered[unfinishedOf(m)] = e.Seq
-	if s.jms.marked.Has(m) || s.mayHaveForgotten(m) {
+	s.delivered[unfinishedOf(m)] = e.Seq
+	if s.history.marked.Has(m) || s.mayHaveForgotten(m) {
 		c.d.Dest.MarkRedelivered(e)
 	}
 	return false
@@ -97,24 +97,24 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 
 // mayHaveForgotten reports whether a message has come back that was on this broker before a restart
 // took the session's history.
-func (s *Session) mayHaveForgotten(m *message.Message) bool {
+func (s *subscriber) mayHaveForgotten(m *message.Message) bool {
 	sent := network.SentAt(m)
-	isOlder := sent != 0 && sent < s.jms.restored && m.BrokerInTime >= s.jms.restored
-	return s.jms.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
+	isOlder := sent != 0 && sent < s.restored && m.BrokerInTime >= s.restored
+	return s.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
 }
 
 // maxMarkedRuns keeps an offer small. It is twice the largest prefetch of ActiveMQ's client.
 const maxMarkedRuns = 1 << 16
 
-// markedMessages brings subscriber.marked up to date, and returns it. What a consumer has given
+// markedMessages brings history.marked up to date, and returns it. What a consumer has given
 // back is at the head of its subscription, and so in memory.
-func (s *Session) markedMessages() *audit.Digest {
-	marked := &s.jms.marked
-	d := s.durable(s.jms.key.Name)
-	if s.jms.hasOwnMarks || d == nil {
+func (s *subscriber) markedMessages() *audit.Digest {
+	marked := &s.history.marked
+	d := s.durable(s.durableKey.Name)
+	if s.history.hasOwnMarks || d == nil {
 		return marked
 	}
-	s.jms.hasOwnMarks = s.conn == nil
+	s.history.hasOwnMarks = s.conn == nil
 	d.Dest.Queue.EachPending(func(e *queue.Entry) bool {
 		if e.RedeliveryCount() > 0 {
 			marked.Keep(&e.Message.ID, e.Message.Destination.Name)
@@ -173,7 +173,7 @@ func (d *pullGap) at(now time.Duration) *historyGap {
 
 // missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
 // history neither the session nor the offers of a claim have.
-func (s *Session) missingHistory(cl *claim) *historyGap {
+func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	h, now := &s.header, s.t.rt.Mono()
 	latest := &offer{Stamp: h.Stamp, Taken: h.Taken}
 	copies, adopted := len(s.subscriptions), h.Stamp == someStamp
@@ -246,7 +246,8 @@ func (s *Session) missingHistory(cl *claim) *historyGap {
 // latestOnSilentNeighbour returns the subscriber's latest connect, after a given one, to a
 // neighbour for which nobody has answered. Its link may have failed unnoticed. It returns 0 if
 // there is no such connect.
-func (s *Session) latestOnSilentNeighbour(cl *claim, after roaming.Stamp) (latest roaming.Stamp) {
+func (s *subscriber) latestOnSilentNeighbour(cl *claim, after roaming.Stamp) roaming.Stamp {
+	var latest roaming.Stamp
 	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
 		hasOffered := slices.ContainsFunc(cl.offers, func(o *offer) bool {
 			return !o.isOwn() && o.from.Broker() == l.peer
@@ -276,8 +277,8 @@ func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
 
 // markUnclaimedCopy marks the messages of a copy that the subscriber's later brokers have not
 // taken. They go first, before the later brokers' own copies, which may have a mark.
-func (s *Session) markUnclaimedCopy(cl *claim) {
-	h, d := &s.header, s.durable(s.jms.key.Name)
+func (s *subscriber) markUnclaimedCopy(cl *claim) {
+	h, d := &s.header, s.durable(s.durableKey.Name)
 	overlooks := func(o *offer) bool {
 		return o.Stamp > h.Stamp && !slices.Contains(o.Sources, s.t.liveSource())
 	}
@@ -286,33 +287,33 @@ func (s *Session) markUnclaimedCopy(cl *claim) {
 	}
 }
 
-func (s *Session) beginGap(d *historyGap) {
-	s.jms.gap = d
+func (s *subscriber) beginGap(d *historyGap) {
+	s.gap = d
 	s.header.GapBefore = s.t.rt.Wall() - (s.t.rt.Mono() - d.left).Milliseconds()
 	s.save()
 	s.applyGap()
 }
 
-// restoreSubscriber is called after a restart. The late arrivals of a gap are still marked.
-func (s *Session) restoreSubscriber() {
-	s.jms.restored = s.t.rt.Wall()
+// restoreMarks is called after a restart. The late arrivals of a gap are still marked.
+func (s *subscriber) restoreMarks() {
+	s.restored = s.t.rt.Wall()
 	if h := &s.header; h.left() && h.LeftAt != 0 {
 		// The session has delivered nothing since it left, so it has forgotten no later message.
 		lastSent := h.LeftAt
 		if !h.Taken { // no successor has the history, so the timestamps alone decide
 			lastSent += producerLead.Milliseconds()
 		}
-		s.jms.restored = min(s.jms.restored, lastSent)
+		s.restored = min(s.restored, lastSent)
 	}
-	s.jms.announced = s.header.Stamp
-	s.jms.hasLostHistory = !s.header.Unsettled && !s.header.left()
-	s.jms.forgotten = s.header.GapBefore
+	s.announced = s.header.Stamp
+	s.hasLostHistory = !s.header.Unsettled && !s.header.left()
+	s.forgotten = s.header.GapBefore
 	s.applyOffers()
 }
 
 // applyGap makes the session's durable subscriptions mark the messages of its gap.
-func (s *Session) applyGap() {
-	gap := s.jms.gap
+func (s *subscriber) applyGap() {
+	gap := s.gap
 	if gap == nil {
 		return
 	}
@@ -331,22 +332,31 @@ func (s *Session) applyGap() {
 }
 
 // isMarked returns part.IsMarked for one of allDurables.
-func (s *Session) isMarked(d *dest.Durable) bool {
+func (s *subscriber) isMarked(d *dest.Durable) bool {
 	sub := s.subscriptions[jmsFilter]
 	return sub != nil && slices.ContainsFunc(sub.Parts, func(p part) bool {
 		return p.Name == d.Key.Name && p.IsMarked
 	})
 }
 
-// applyOffers marks what the brokers of some offers cannot vouch for.
-func (s *Session) applyOffers(offers ...*offer) {
+// noteForgotten takes from merged offers the time before which their histories may have gaps.
+func (s *subscriber) noteForgotten(offers ...*offer) {
 	for _, o := range offers {
-		s.jms.marked.Merge(o.Marked, maxMarkedRuns)
+		if !o.isOwn() {
+			s.forgotten = max(s.forgotten, o.Forgotten)
+		}
+	}
+}
+
+// applyOffers marks what the brokers of some offers cannot vouch for.
+func (s *subscriber) applyOffers(offers ...*offer) {
+	for _, o := range offers {
+		s.history.marked.Merge(o.Marked, maxMarkedRuns)
 	}
 	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
 	for _, d := range s.allDurables() {
-		d.MarkArrivalsBefore(s.jms.forgotten, s.t.network.ClockLeadMs())
-		if marksNothing && s.jms.gap != nil {
+		d.MarkArrivalsBefore(s.forgotten, s.t.network.ClockLeadMs())
+		if marksNothing && s.gap != nil {
 			d.MarkHandovers()
 		}
 	}
@@ -354,36 +364,36 @@ func (s *Session) applyOffers(offers ...*offer) {
 
 // forgottenForPull returns the value of pull.Forgotten. It includes this broker's own restart,
 // because the older copy may keep a message until the subscriber is back there.
-func (s *Session) forgottenForPull() int64 {
-	if s.jms.hasLostHistory {
-		return max(s.jms.forgotten, s.jms.restored)
+func (s *subscriber) forgottenForPull() int64 {
+	if s.hasLostHistory {
+		return max(s.forgotten, s.restored)
 	}
-	return s.jms.forgotten
+	return s.forgotten
 }
 
 // gapForPull returns the value of pull.Gap.
-func (s *Session) gapForPull() *pullGap {
-	d := s.jms.gap
+func (s *subscriber) gapForPull() *pullGap {
+	d := s.gap
 	if d == nil {
 		return nil
 	}
 	return &pullGap{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
 }
 
-// followGap gives a session that has left the gap of its successor, or ends that gap.
-func (s *Session) followGap(p *pull) {
+// pulled gives a session that has left the gap of its successor, or ends that gap.
+func (s *subscriber) pulled(p *pull) {
 	// From now on, a message that comes back may be one that this session has handed over.
-	s.jms.hasLostHistory = s.jms.hasLostHistory && s.isEmpty()
+	s.hasLostHistory = s.hasLostHistory && s.isEmpty()
 	switch d := p.Gap; {
-	case d != nil && (s.jms.gap == nil || s.jms.gap.stamp != s.header.Follows):
+	case d != nil && (s.gap == nil || s.gap.stamp != s.header.Follows):
 		followed := d.at(s.t.rt.Mono())
 		followed.stamp = s.header.Follows
 		s.beginGap(followed)
-	case d == nil && s.jms.gap != nil && s.jms.gap.stamp == s.header.Follows:
+	case d == nil && s.gap != nil && s.gap.stamp == s.header.Follows:
 		s.clearGap()
 		// The history that has ended the gap may lack what its broker delivered before a restart. The
 		// successor relies on this session to mark such messages before it hands them over.
-		s.jms.forgotten = max(s.jms.forgotten, p.Forgotten)
+		s.forgotten = max(s.forgotten, p.Forgotten)
 		s.applyOffers()
 	}
 }
@@ -392,8 +402,8 @@ func (s *Session) followGap(p *pull) {
 const producerLead = 10 * time.Second
 
 // endGap is called when a late offer has brought a history.
-func (s *Session) endGap(o *offer) {
-	d := s.jms.gap
+func (s *subscriber) endGap(o *offer) {
+	d := s.gap
 	if d == nil || o.Stamp < d.stamp || o.Stamp == standInStamp {
 		return
 	}
@@ -417,7 +427,7 @@ func (s *Session) endGap(o *offer) {
 
 // endFollowedGaps repeats the last pulls, now without a gap. The older copies would otherwise give
 // the gap back with their next offers.
-func (s *Session) endFollowedGaps(followers map[message.BrokerID]roaming.Route) {
+func (s *subscriber) endFollowedGaps(followers map[message.BrokerID]roaming.Route) {
 	s.t.rt.Soon(func() { // after the caller has stored the history
 		s.WhenStored(func() {
 			// While sources remain, each copy still gets a pull after the last of them.
@@ -425,14 +435,14 @@ func (s *Session) endFollowedGaps(followers map[message.BrokerID]roaming.Route) 
 				return
 			}
 			for _, broker := range slices.Sorted(maps.Keys(followers)) {
-				s.pull(followers[broker], &pull{All: true})
+				s.arrival.pull(followers[broker], &pull{All: true})
 			}
 		})
 	})
 }
 
-func (s *Session) clearGap() {
-	s.jms.gap = nil
+func (s *subscriber) clearGap() {
+	s.gap = nil
 	s.header.GapBefore = 0 // if it is not saved, a restart only marks more
 	for _, d := range s.allDurables() {
 		d.EndGap()
@@ -440,12 +450,12 @@ func (s *Session) clearGap() {
 }
 
 // allDurables returns the subscription and its parts. The subscription may be new to the session.
-func (s *Session) allDurables() []*dest.Durable {
+func (s *subscriber) allDurables() []*dest.Durable {
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		all, _ := s.durablesOf(sub)
 		return all
 	}
-	if d := s.durable(s.jms.key.Name); d != nil {
+	if d := s.durable(s.durableKey.Name); d != nil {
 		return []*dest.Durable{d}
 	}
 	return nil

@@ -13,24 +13,24 @@ import (
 // that, the claim is repeated without the user.
 
 // awaitsCheck reports whether the session must stay until the user of a claim has been checked.
-func (s *Session) awaitsCheck(c *roaming.Claim) bool {
-	return s.jms != nil && c.User != "" && c.User != s.header.User && len(s.subscriptions) > 0
+func (s *subscriber) awaitsCheck(c *roaming.Claim) bool {
+	return c.User != "" && c.User != s.header.User && len(s.subscriptions) > 0
 }
 
 // offerForCheck sends what the check needs to know.
-func (s *Session) offerForCheck(to roaming.Route) {
+func (s *subscriber) offerForCheck(to roaming.Route) {
 	s.send(to, note{Offer: &offer{Stamp: s.header.Stamp, User: s.header.User, Stays: true,
 		Subscriptions: []*Subscription{s.subscriptions[jmsFilter].portable()}}})
 }
 
 // checkUser is called with the echo of a claim. It reports whether the claim must be repeated. An
 // error has ended the claim.
-func (t *Table) checkUser(cl *claim) (asksAgain bool, err error) {
+func (t *Subscribers) checkUser(cl *claim) (asksAgain bool, err error) {
 	stays := func(o *offer) bool { return o.Stays }
 	if t.claims[cl.ClientID] != cl || !slices.ContainsFunc(cl.offers, stays) {
 		return false, nil
 	}
-	if err := cl.dropForeignOffers(t.byClientID[cl.ClientID]); err != nil {
+	if err := cl.dropForeignOffers(asSubscriber(t.byClientID[cl.ClientID])); err != nil {
 		delete(t.claims, cl.ClientID)
 		t.network.Release(cl.ClientID)
 		return false, err
@@ -44,7 +44,7 @@ func (t *Table) checkUser(cl *claim) (asksAgain bool, err error) {
 // dropForeignOffers removes the offers that the claim's user may not take. That is an error unless
 // the user has the subscription too, because another user can make one with the same name during
 // an outage. s is this broker's session, or nil.
-func (cl *claim) dropForeignOffers(s *Session) error {
+func (cl *claim) dropForeignOffers(s *subscriber) error {
 	r := cl.conn.Rights
 	hasOwn := s != nil && len(s.subscriptions) > 0
 	var foreign *offer
@@ -77,7 +77,7 @@ func (o *offer) dropForeignEnds(user string) {
 
 // mayOffer reports whether the users of a route may read the subscription that an offer is for. An
 // offer can delete its messages, also if it has no subscription itself.
-func (t *Table) mayOffer(n *note, from roaming.Route) bool {
+func (t *Subscribers) mayOffer(n *note, from roaming.Route) bool {
 	id := n.ClientID
 	if cl := t.claims[id]; cl != nil && cl.wanted != nil {
 		return !slices.ContainsFunc(cl.conn.Rights.Readable(cl.wanted.topic()), func(topic string) bool {
@@ -108,8 +108,7 @@ func (o *offer) mayBeTakenBy(r *access.Rights) bool {
 	})
 }
 
-// subscriberAccepts reports whether the session's user may take an offer.
-func (s *Session) subscriberAccepts(o *offer) bool {
+func (s *subscriber) permits(o *offer) bool {
 	if s.rights == nil && s.header.User != "" { // the rights are unknown since a restart
 		return o.User == s.header.User
 	}

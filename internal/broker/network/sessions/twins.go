@@ -24,7 +24,7 @@ const (
 	twinMargin = 5 * time.Second
 	// apartTime is how long the sessions of twins stay where they are.
 	apartTime = 24 * time.Hour
-	// maxTwins limits Table.twins.
+	// maxTwins limits table.twins.
 	maxTwins = 100_000
 )
 
@@ -32,6 +32,16 @@ const (
 type takeoverStreak struct {
 	rival  message.BrokerID
 	rounds int
+}
+
+// streakOf returns the streak that the offers of a connect continue.
+func streakOf(offers []*offer) (streak takeoverStreak) {
+	for _, o := range offers {
+		if o.Rounds > 0 {
+			streak = takeoverStreak{o.from.Broker(), o.Rounds}
+		}
+	}
+	return streak
 }
 
 // probe asks whether a connection is alive.
@@ -42,7 +52,7 @@ type probe struct {
 }
 
 // suspectsTwin reports whether a claim may be that of another device.
-func (s *Session) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
+func (s *Device) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 	probed := s.probe != nil && s.probe.timer == nil
 	switch {
 	case s.conn == nil || c.Stamp <= s.header.Stamp || probed:
@@ -55,7 +65,7 @@ func (s *Session) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 }
 
 // nextRound returns the number that a takeover by another broker would have in a streak, or 0.
-func (s *Session) nextRound(by roaming.Route) int {
+func (s *Device) nextRound(by roaming.Route) int {
 	switch {
 	case s.conn == nil || s.probe != nil || s.t.rt.Mono()-s.since > roundTime:
 		return 0
@@ -66,7 +76,7 @@ func (s *Session) nextRound(by roaming.Route) int {
 }
 
 // probeForTwin probes the connection, and then handles a claim again.
-func (s *Session) probeForTwin(c *roaming.Claim, from roaming.Route, answered func()) {
+func (s *Device) probeForTwin(c *roaming.Claim, from roaming.Route, answered func()) {
 	if s.probe == nil {
 		s.startProbe(c)
 	}
@@ -74,13 +84,13 @@ func (s *Session) probeForTwin(c *roaming.Claim, from roaming.Route, answered fu
 		if s.t.isApart(c.ClientID) {
 			s.send(from, note{Apart: true})
 		}
-		s.t.Claimed(c, from, answered)
+		s.devices.Claimed(c, from, answered)
 	})
 }
 
-func (s *Session) startProbe(c *roaming.Claim) {
-	p := &probe{id: s.lastID + 1<<15} // far from the ids that are assigned meanwhile
-	for p.id == 0 || s.InFlight(p.id) {
+func (s *Device) startProbe(c *roaming.Claim) {
+	p := &probe{id: s.PacketIDs.lastID + 1<<15} // far from the ids that are assigned meanwhile
+	for p.id == 0 || s.PacketIDs.InFlight(p.id) {
 		p.id++
 	}
 	wait := twinMargin
@@ -101,7 +111,7 @@ func (p *probe) end() {
 }
 
 // Completed handles a PUBCOMP that belongs to no delivery.
-func (s *Session) Completed(id uint16) {
+func (s *Device) Completed(id uint16) {
 	p := s.probe
 	if p == nil || p.timer == nil || p.id != id {
 		return
@@ -111,7 +121,7 @@ func (s *Session) Completed(id uint16) {
 	s.t.rt.Soon(p.end)
 }
 
-func (t *Table) isApart(clientID string) bool {
+func (t *table) isApart(clientID string) bool {
 	until := t.twins[clientID]
 	if s := t.byClientID[clientID]; s != nil {
 		until = max(until, s.header.ApartUntil)
@@ -120,7 +130,7 @@ func (t *Table) isApart(clientID string) bool {
 }
 
 // setApart leaves the sessions of a client id where they are, for apartTime.
-func (t *Table) setApart(clientID string) {
+func (t *table) setApart(clientID string) {
 	if len(t.twins) >= maxTwins {
 		clear(t.twins)
 	}

@@ -13,7 +13,7 @@ import (
 // willDivisor limits the total size of delayed wills to memoryUsage / willDivisor.
 const willDivisor = 4
 
-// wills is what a Table knows of all wills.
+// wills is what Devices knows of all wills.
 type wills struct {
 	delayedBytes int64 // total size of the wills whose delay is running
 
@@ -43,7 +43,7 @@ type pendingWill struct {
 }
 
 // settleWill ends the will of the last connection of a session that c resumes.
-func (s *Session) settleWill(c *conn.Conn) {
+func (s *Device) settleWill(c *conn.Conn) {
 	if s.will != nil && (s.will.Delay == 0 || s.header.User != c.Rights.User()) {
 		s.publishWill() // before anything that the new connection publishes
 	}
@@ -51,8 +51,8 @@ func (s *Session) settleWill(c *conn.Conn) {
 }
 
 // setWill is called for each connection, once it has its stamp and expiry. w may be nil.
-func (s *Session) setWill(w *Will, send WillSender) {
-	s.t.settleRestoredWills(s.header.ClientID, s.conn.Principal.User, w)
+func (s *Device) setWill(w *Will, send WillSender) {
+	s.devices.settleRestoredWills(s.header.ClientID, s.conn.Principal.User, w)
 	if w != nil {
 		s.will = &pendingWill{Will: w, send: send, as: &s.conn.Principal}
 		s.storeWill()
@@ -60,13 +60,13 @@ func (s *Session) setWill(w *Will, send WillSender) {
 }
 
 // startWillDelay is called when the connection has closed.
-func (s *Session) startWillDelay() {
+func (s *Device) startWillDelay() {
 	w := s.will
 	if w == nil {
 		return
 	}
 	if !s.t.rt.Stopping() {
-		s.t.limitDelay(w)
+		s.devices.limitDelay(w)
 	}
 	if w.Delay > 0 {
 		s.storeWill() // with the time from which the delay runs
@@ -76,26 +76,26 @@ func (s *Session) startWillDelay() {
 }
 
 // DropWill discards the will, as a DISCONNECT does.
-func (s *Session) DropWill() {
+func (s *Device) DropWill() {
 	if w := s.takeWill(); w != nil {
-		s.t.deleteWill(w.key)
+		s.devices.deleteWill(w.key)
 	}
 }
 
 // takeWill removes the will from the session, but not from the store. It returns nil if there is
 // none.
-func (s *Session) takeWill() *pendingWill {
+func (s *Device) takeWill() *pendingWill {
 	w := s.will
 	if w != nil {
 		loop.Stop(&w.timer)
-		s.t.wills.delayedBytes -= w.bytes
+		s.devices.wills.delayedBytes -= w.bytes
 		s.will = nil
 	}
 	return w
 }
 
-func (s *Session) publishWill() {
-	t, w := s.t, s.takeWill()
+func (s *Device) publishWill() {
+	t, w := s.devices, s.takeWill()
 	if w == nil || t.rt.Stopping() { // the next run finds its record
 		return
 	}
@@ -107,7 +107,7 @@ func (s *Session) publishWill() {
 }
 
 // dateWill returns a will's message as it is published now. The store may be reading the original.
-func (t *Table) dateWill(will *message.Message) *message.Message {
+func (t *Devices) dateWill(will *message.Message) *message.Message {
 	m := will.Clone()
 	if m.Expiration != 0 {
 		m.Expiration += t.rt.Wall() - m.Timestamp
@@ -126,7 +126,7 @@ func markWill(m *message.Message, of roaming.Claim, silence time.Duration) {
 
 // limitDelay adds a delayed will to their total. A will that would exceed the limit loses its
 // delay, because a client could otherwise fill the memory by connecting with many client ids.
-func (t *Table) limitDelay(w *pendingWill) {
+func (t *Devices) limitDelay(w *pendingWill) {
 	size, limit := w.Message.Size(), t.dests.Memory.Limit()
 	if limit > 0 && t.wills.delayedBytes+size > limit/willDivisor {
 		w.Delay = 0

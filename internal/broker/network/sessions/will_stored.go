@@ -74,8 +74,8 @@ type WillDeps struct {
 }
 
 // storeWill writes the record of the session's will.
-func (s *Session) storeWill() {
-	t, w := s.t, s.will
+func (s *Device) storeWill() {
+	t, w := s.devices, s.will
 	if !t.rt.Persistent {
 		return
 	}
@@ -107,7 +107,7 @@ func (s *Session) storeWill() {
 }
 
 // willDelay returns how long after the end of the connection the will is due.
-func (s *Session) willDelay() time.Duration {
+func (s *Device) willDelay() time.Duration {
 	delay := min(s.will.Delay, time.Duration(s.header.Expiry)*time.Second)
 	if timeout := s.t.cfg.OfflineTimeout; timeout > 0 {
 		return min(delay, timeout)
@@ -116,7 +116,7 @@ func (s *Session) willDelay() time.Duration {
 }
 
 // RestoreWills reads the wills among a store's records, and schedules them.
-func (t *Table) RestoreWills(records []store.Record, d WillDeps) {
+func (t *Devices) RestoreWills(records []store.Record, d WillDeps) {
 	t.wills.deps = d
 	var all []*restoredWill
 	for _, r := range records {
@@ -152,7 +152,7 @@ func (t *Table) RestoreWills(records []store.Record, d WillDeps) {
 
 // releaseWills lets each will wait for the rest of its delay. That of a connection which was open
 // at a crash runs from the start, which is in ms since the epoch.
-func (t *Table) releaseWills(all []*restoredWill, started int64) {
+func (t *Devices) releaseWills(all []*restoredWill, started int64) {
 	n := min(len(all), willSlice)
 	for _, w := range all[:n] {
 		if !t.isRestored(w) {
@@ -167,12 +167,12 @@ func (t *Table) releaseWills(all []*restoredWill, started int64) {
 	}
 }
 
-func (t *Table) isRestored(w *restoredWill) bool {
+func (t *Devices) isRestored(w *restoredWill) bool {
 	return slices.Contains(t.wills.restored[w.ClientID], w)
 }
 
 // askForSuccessor publishes a will that is due, unless its client has connected to another broker.
-func (t *Table) askForSuccessor(w *restoredWill) {
+func (t *Devices) askForSuccessor(w *restoredWill) {
 	if w.Local {
 		t.endRestored(w, true)
 		return
@@ -189,7 +189,7 @@ func (w *restoredWill) claim() roaming.Claim {
 }
 
 // settleRestoredWills ends the restored wills of a client id that connects. next may be nil.
-func (t *Table) settleRestoredWills(clientID, login string, next *Will) {
+func (t *Devices) settleRestoredWills(clientID, login string, next *Will) {
 	for _, w := range slices.Clone(t.wills.restored[clientID]) {
 		// As between brokers, a will for another topic may mean another device.
 		sameTopic := next == nil || next.Message.Destination == w.message.Destination
@@ -199,7 +199,7 @@ func (t *Table) settleRestoredWills(clientID, login string, next *Will) {
 }
 
 // endRestored publishes or drops a restored will, unless that has happened.
-func (t *Table) endRestored(w *restoredWill, publish bool) {
+func (t *Devices) endRestored(w *restoredWill, publish bool) {
 	if !t.isRestored(w) || t.rt.Stopping() {
 		return
 	}
@@ -228,13 +228,13 @@ func (t *Table) endRestored(w *restoredWill, publish bool) {
 
 // noteRetainedStatus learns of the connection that has published a topic's retained message. That
 // outlasts the memory of the broker to which it was published.
-func (t *Table) noteRetainedStatus(topic message.Destination) {
+func (t *Devices) noteRetainedStatus(topic message.Destination) {
 	if d := t.dests.Find(topic); d != nil && d.Retained() != nil {
 		t.network.IsStaleWill(d.Retained())
 	}
 }
 
-func (t *Table) deleteWill(key string) {
+func (t *Devices) deleteWill(key string) {
 	if key != "" {
 		t.journal.DeleteRecord(key)
 	}

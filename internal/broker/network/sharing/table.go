@@ -25,7 +25,7 @@ type Deps struct {
 	Dests     *dest.Registry
 	Consumers *consumer.Manager
 	Ingress   *ingress.Ingress
-	Sessions  *sessions.Table
+	Sessions  *sessions.Devices
 	Channels  *channels.Table
 }
 

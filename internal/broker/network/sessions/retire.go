@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,7 +34,7 @@ const (
 
 // yieldAfter offers the subscriptions that have no successor to the neighbours, one in each round.
 // A neighbour may be leaving too, or be of a release that adopts nothing.
-func (t *Table) yieldAfter(wait time.Duration, round int) {
+func (t *table) yieldAfter(wait time.Duration, round int) {
 	t.rt.After(wait, func() {
 		if t.rt.Stopping() {
 			return
@@ -51,7 +52,7 @@ func (t *Table) yieldAfter(wait time.Duration, round int) {
 	})
 }
 
-func (s *Session) yield(to roaming.Route) {
+func (s *session) yield(to roaming.Route) {
 	h := &s.header
 	// A client may have made a claim, and have gone before its broker has opened the session.
 	hasSuccessor := h.left() && (h.Taken || s.departure.search == firstSearch)
@@ -60,12 +61,7 @@ func (s *Session) yield(to roaming.Route) {
 	}
 	o := &offer{Stamp: h.latest()}
 	s.describe(o)
-	switch sub := s.subscriptions[jmsFilter]; {
-	case s.jms != nil && sub != nil:
-		o.Owner = s.encodedOwner(sub)
-	case s.jms == nil && h.Expiry > 0 && s.roams() && !h.Provisional:
-		s.describeOffline(o)
-	default:
+	if !s.client.completeYield(o) {
 		return
 	}
 	for _, sub := range s.durableSubscriptions() {
@@ -77,7 +73,7 @@ func (s *Session) yield(to roaming.Route) {
 }
 
 // encodedOwner returns the owner of a subscription, or "".
-func (s *Session) encodedOwner(sub *Subscription) string {
+func (s *session) encodedOwner(sub *Subscription) string {
 	if d := s.durable(sub.Durable); d != nil && d.Owner() != nil {
 		return string(d.Owner().Encode())
 	}
@@ -85,7 +81,7 @@ func (s *Session) encodedOwner(sub *Subscription) string {
 }
 
 // onYield adopts the subscription of a neighbour in its last run.
-func (t *Table) onYield(n *note, from roaming.Route) {
+func (t *table) onYield(n *note, from roaming.Route) {
 	o := n.Yield
 	o.from = from
 	s := t.byClientID[n.ClientID]
@@ -93,23 +89,17 @@ func (t *Table) onYield(n *note, from roaming.Route) {
 	if !t.mayAdopt() || t.cfg.LastRun || isOutdated || !o.isReadableBy(from) {
 		return
 	}
-	if t.isMQTT() {
-		isFull := s == nil && len(t.byClientID) >= MaxSessions
-		if isFull || t.isApart(n.ClientID) || t.sessionFor(n.ClientID, n.Login, from) != s {
-			return
-		}
-	}
 	c := roaming.Claim{ClientID: n.ClientID, Login: n.Login}
 	t.adoptOffline(&claim{Claim: c, offers: []*offer{o}}, o)
 }
 
 // precedes reports whether the session knows of no connection after the one with a stamp.
-func (s *Session) precedes(stamp roaming.Stamp) bool {
+func (s *session) precedes(stamp roaming.Stamp) bool {
 	return s.conn == nil && s.header.latest() <= stamp
 }
 
 // adoptOffline makes this broker's session the successor of latest, an offer of the claim.
-func (t *Table) adoptOffline(cl *claim, latest *offer) {
+func (t *table) adoptOffline(cl *claim, latest *offer) {
 	cl.Stamp = t.network.StampAfter(latest.Stamp)
 	s := t.byClientID[cl.ClientID]
 	if s != nil && s.header.Stamp < latest.Born { // a clean start has ended it
@@ -122,27 +112,12 @@ func (t *Table) adoptOffline(cl *claim, latest *offer) {
 	}
 	s.header.User = latest.User
 	s.rights = nil
-	if s.jms != nil {
-		s.adoptSubscriber(cl, latest, resumed)
-	} else {
-		s.adoptDevice(cl, latest, resumed)
-	}
+	s.client.adoptOffline(cl, latest, resumed)
 	t.network.Flood(s.claim(), nil)
 }
 
-func (s *Session) adoptSubscriber(cl *claim, latest *offer, resumed bool) {
-	s.jms.claimedBy = 0
-	s.jms.owner = s.t.decodeOwner(latest.Owner)
-	cl.wanted = latest.Subscriptions[0]
-	s.succeed(cl, resumed)
-	if d := s.durable(s.jms.key.Name); d != nil {
-		d.ContinueOwner(s.jms.owner)
-		s.t.advertise(d.ConsumerInfo())
-	}
-}
-
 // adoptFrom continues the subscriptions of a neighbour that will not return with them.
-func (t *Table) adoptFrom(peer message.BrokerID) {
+func (t *table) adoptFrom(peer message.BrokerID) {
 	if !t.outlivesBrokers() || t.rt.Stopping() {
 		return
 	}
@@ -177,17 +152,17 @@ func (t *Table) adoptFrom(peer message.BrokerID) {
 }
 
 // mayAdopt reports whether a subscription would be as safe on this broker as on another.
-func (t *Table) mayAdopt() bool { return t.rt.Persistent && !t.cfg.RejectsDurables }
+func (t *table) mayAdopt() bool { return t.rt.Persistent && !t.cfg.RejectsDurables }
 
 // mayAdoptFrom is false for a neighbour that has handed over. That has left no subscription behind,
 // so its listings are from before this broker's own absence.
-func (t *Table) mayAdoptFrom(peer message.BrokerID) bool {
+func (t *table) mayAdoptFrom(peer message.BrokerID) bool {
 	return t.mayAdopt() && !t.network.Directory().HasHandedOver(peer)
 }
 
 // adoptListings copies the kept messages at once, because a broker that replaces the neighbour
 // would get them, and drop them. It reports whether the subscription had no successor.
-func (t *Table) adoptListings(listings []*listing) (adopted bool) {
+func (t *table) adoptListings(listings []*listing) (adopted bool) {
 	l := listings[0]
 	o := t.keptOffer(listings, nil)
 	switch s := t.byClientID[l.ClientID]; {
@@ -197,10 +172,11 @@ func (t *Table) adoptListings(listings []*listing) (adopted bool) {
 		t.adoptOffline(&claim{Claim: c, kept: []*offer{o}}, o)
 		return true
 	case s != nil && !s.header.left():
-		s.acceptKept(o)
+		s.onLateKept(o)
 	case s != nil && s.header.Born > l.Stamp:
 		t.directory.dropEnded(new(s.claim()), roaming.Route{})
-	case s != nil && s.jms != nil && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
+	case s != nil && !t.isMQTT() && s.header.Stamp > l.Stamp &&
+		asSubscriber(s).currentDefinition() != definitionOf(o.Subscriptions[0]):
 		t.directory.setTaken(l) // the client has replaced that subscription
 	default:
 		s = t.standIn(listings, l.Stamp+1)
@@ -208,10 +184,6 @@ func (t *Table) adoptListings(listings []*listing) (adopted bool) {
 		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
 	}
 	return false
-}
-
-func (s *Session) hasDefinitionOf(o *offer) bool {
-	return s.currentDefinition() == definitionOf(o.Subscriptions[0])
 }
 
 // forgetRetired removes what is left of a retired neighbour whose subscriptions have been adopted.
@@ -235,4 +207,41 @@ func (d *directory) forgetRetired(peer message.BrokerID) {
 			d.remove(l)
 		}
 	}
+}
+
+// feedGroups gives shared subscriptions what was kept for their members on a lost neighbour. A
+// broker with one peer does not know that peer's groups, and has left the feeding to the peer.
+func (d *directory) feedGroups(listings []*listing) {
+	members := map[string][]*listing{}
+	for _, l := range listings {
+		if l.Group != "" && !l.Fed && (l.Forgotten || d.isAbsent(l.peer)) {
+			members[l.Group] = append(members[l.Group], l)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		to := d.t.dests.FindDurable(message.SharedClientID, name)
+		if to == nil || to.Copying {
+			continue
+		}
+		isUnfed := func(m *message.Message) bool { return !slices.Contains(network.FedGroups(m), name) }
+		first := slices.MinFunc(members[name], func(a, b *listing) int {
+			return cmp.Compare(a.After, b.After)
+		})
+		to.CopyBacklog(dest.Kept{In: d.keptFor(first), After: first.After, Wanted: isUnfed,
+			Copied: func() { d.setFed(members[name]) }})
+	}
+}
+
+func (d *directory) setFed(listings []*listing) {
+	for _, l := range listings {
+		l.Fed = true
+	}
+	d.t.journal.WhenAllDurable(func() { // a crash before this write repeats the copy
+		for _, l := range listings {
+			if d.isListed(l) {
+				d.putListing(l)
+				d.reviewLater(l.peer)
+			}
+		}
+	})
 }

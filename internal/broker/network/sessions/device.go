@@ -1,0 +1,243 @@
+package sessions
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+// Device is the session of one MQTT client id. Only the connection attached to it calls its
+// methods. They never cause output, so they may be called from within a call of the broker to the
+// front.
+type Device struct {
+	*session
+	// PacketIDs has the exchanges of QoS 1 and 2 that are not finished.
+	PacketIDs PacketIDs
+
+	devices *Devices
+	will    *pendingWill
+	heard   time.Duration // of the last packet; monotonic
+	streak  takeoverStreak
+	probe   *probe // of the current connection, or nil
+}
+
+// Expiry returns for how many seconds the session outlives its connection.
+func (s *Device) Expiry() uint32 { return s.header.Expiry }
+
+// SetExpiry sets for how many seconds the session outlives its connection. A provisional user
+// cannot shorten that time.
+func (s *Device) SetExpiry(seconds uint32) {
+	if h := &s.header; seconds > h.Expiry || (seconds < h.Expiry && !h.Provisional) {
+		h.Expiry = seconds
+		s.announceChange()
+	}
+}
+
+// Subscription returns the subscription of a filter, or nil.
+func (s *Device) Subscription(filter string) *Subscription { return s.subscriptions[filter] }
+
+// SubscriptionCount returns the number of subscriptions.
+func (s *Device) SubscriptionCount() int { return len(s.subscriptions) }
+
+// Subscribe adds a subscription. It may replace one with the same filter, provided that the old one
+// has the same Durable and Queue or has neither.
+func (s *Device) Subscribe(sub *Subscription) {
+	if s.subscribe(sub) {
+		s.takeNeighboursBacklog(sub)
+	}
+}
+
+// Consumed records that the client has acknowledged a subscription's message. A copy that another
+// broker has kept for the client is then not delivered again.
+func (s *Device) Consumed(filter string, id *message.MessageID, topic message.Destination) {
+	s.history.add(filter, id, topic)
+}
+
+// Repeats reports whether the client has had a message that is about to be sent to it.
+func (s *Device) Repeats(filter string, id *message.MessageID, topic message.Destination) bool {
+	return s.history.repeats(filter, id, topic)
+}
+
+// Heard records that the client has sent a packet.
+func (s *Device) Heard() { s.heard = s.t.rt.Tick }
+
+// Publishes is called with each message of the client, once it has its id.
+func (s *Device) Publishes(m *message.Message) {
+	toWillTopic := s.will != nil && s.will.Message.Destination == m.Destination
+	if toWillTopic && s.t.network.Joined() && s.roams() {
+		roaming.Mark(m, s.claim(), false)
+	}
+}
+
+func (s *Device) label() string { return "the MQTT session of client " + s.header.ClientID }
+
+func (s *Device) createDurable(sub *Subscription, isPart bool) string {
+	name := DurableName(sub.Filter, max(1, sub.QoS))
+	unusable := isPart || s.durable(name) != nil
+	for n := 1; unusable; n++ {
+		name = partPrefix + strconv.Itoa(n) + ":" + sub.Filter
+		unusable = s.durable(name) != nil
+	}
+	s.t.dests.CreateDurableFor(s.rights, sub.topic(),
+		store.Subscription{ClientID: s.owner, Name: name})
+	return name
+}
+
+func (s *Device) setAside(sub *Subscription, d *dest.Durable) (name string) {
+	sub.Durable = s.createDurable(sub, false)
+	return d.Key.Name
+}
+
+func (s *Device) willTopic() uint64 {
+	switch h := &s.header; {
+	case s.will != nil:
+		return roaming.WillTopic(s.will.Message)
+	case h.Adopted && !h.left():
+		return noConnection
+	}
+	return 0
+}
+
+func (s *Device) ended() {
+	s.PacketIDs.forgetAll()
+	s.publishWill()
+}
+
+// judge decides what another broker's claim means for the session.
+func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
+	switch h := &s.header; {
+	case c.State == roaming.Ended:
+		if s.conn == nil && h.latest() <= c.Stamp { // else the client has connected again since
+			s.DropWill()
+			s.t.end(s.session)
+		}
+	case c.Native && h.native():
+		// Both sessions are from before sessions could move, when two devices could share an id.
+		s.t.setApart(c.ClientID)
+		s.send(from, note{Apart: true})
+	case s.suspectsTwin(c, from):
+		s.probeForTwin(c, from, answered)
+		return
+	case h.yieldsTo(c):
+		s.giveUp(c, from, answered)
+		return
+	case h.mustAnswer(c):
+		s.t.network.Answer(from, s.claim())
+	}
+	answered()
+}
+
+// giveUp answers the claim of a later connection on another broker.
+func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
+	h := &s.header
+	rounds := s.nextRound(to)
+	s.closeForSuccessor()
+	// The session ends with its connection, or the client has asked for a clean start since. The
+	// offer is then empty, and only continues the takeoverStreak.
+	if h.Expiry == 0 || h.Stamp < c.Born {
+		s.send(to, note{Offer: &offer{Stamp: h.Stamp, Born: h.Born, Taken: h.Taken, Rounds: rounds}})
+		s.t.end(s.session)
+		answered()
+		return
+	}
+	o := s.leave(c)
+	o.Rounds = rounds
+	send := func() {
+		s.sendOffer(o, to)
+		answered()
+	}
+	if len(o.Received) > 0 { // the successor would confirm messages that a crash can still lose
+		s.WhenStored(send)
+	} else {
+		send()
+	}
+}
+
+// closeForSuccessor closes the connection, without its will.
+func (s *Device) closeForSuccessor() {
+	s.DropWill()
+	c := s.conn
+	if c == nil {
+		return
+	}
+	text := "client " + c.ClientID + " has connected to another broker, which replaces its" +
+		" connection at " + c.Remote.Address + " (followDevices)"
+	c.Out.Send(&message.ConnectionError{Exception: message.Exception(
+		message.Errorf(message.InvalidClientID, "Broker: %s - %s", s.t.rt.Name, text))})
+	c.CloseFor(message.LinkStolen, text)
+}
+
+func (s *Device) completeOffer(o *offer) { s.PacketIDs.describe(o) }
+
+// permits is always true, because only the same login gets an offer.
+func (s *Device) permits(*offer) bool { return true }
+
+// takeState is takeOver with the packet ids. The result is the Session Present flag.
+func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
+	s.streak = streakOf(cl.offers)
+	s.heard = s.t.rt.Mono()
+	s.probe = nil
+	merged, inherited := s.takeOver(cl, resumed)
+	if inherited != nil && !inherited.isOwn() {
+		s.PacketIDs.replace(inherited)
+	}
+	for _, o := range merged {
+		s.PacketIDs.reserve(o)
+	}
+	inNetwork := s.t.network.Joined() || s.header.Merged != 0
+	if inNetwork && s.hasQoS2() {
+		s.PacketIDs.scatter()
+	}
+	// If the latest offer is taken, its successor cannot be reached. The client must then forget the
+	// packet ids that are not known here, and repeat the subscriptions that it has made there.
+	if inherited != nil && inherited.Taken {
+		return !s.hasQoS2() && !s.lacksListedTopic()
+	}
+	return resumed || len(merged) > 0
+}
+
+func (s *Device) hasQoS2() bool {
+	return slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool { return sub.QoS == 2 })
+}
+
+// lacksListedTopic reports whether a neighbour's session has a subscription that this one lacks.
+func (s *Device) lacksListedTopic() bool {
+	has := map[listingKey]bool{}
+	for _, sub := range s.subscriptions {
+		has[listingKey{topic: sub.Topic, group: sub.group()}] = true
+	}
+	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
+		lacks := !has[listingKey{topic: l.Topic, group: l.Group}]
+		if lacks && !l.Left && l.Login == s.header.Login {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Device) acceptLate(o *offer) {
+	s.dropPresumed(o)
+	s.history.mergeEnded(o)
+	added, isMerged := s.mergeLate(o)
+	if !isMerged {
+		return
+	}
+	s.PacketIDs.reserve(o)
+	for _, sub := range added {
+		if s.conn != nil {
+			s.front.Added(sub)
+		}
+	}
+}
+
+func (s *Device) completePull(*pull, roaming.Route) {}
+
+// pulled forgets the packet ids, which the successor has stored.
+func (s *Device) pulled(*pull) { s.PacketIDs.forgetAll() }
+
+func (s *Device) arrived() {}

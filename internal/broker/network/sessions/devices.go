@@ -1,0 +1,319 @@
+package sessions
+
+import (
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+// Devices holds the MQTT sessions of one broker.
+type Devices struct {
+	*table
+	// MemberAdopted is notified of each shared subscription of an adopted session.
+	MemberAdopted core.Listeners[*Subscription]
+
+	wills wills
+}
+
+// NewDevices creates an empty table.
+func NewDevices(d Deps, cfg Config) *Devices {
+	cfg.LastRun = cfg.LastRun && d.Runtime.Roaming
+	t := &Devices{table: newTable(d, cfg, mqttRecords)}
+	t.newClient = t.newDevice
+	t.whyRemoved = "was unsubscribed by its MQTT client, or its session ended"
+	if t.outlivesBrokers() {
+		d.Network.Declined.Add(t.directory.forget)
+	}
+	d.Network.SetSessions(t)
+	d.Conns.Closed.Add(t.connectionClosed)
+	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
+		if sub, ok := parseDurable(s.Key.Name, s.Dest.Name); ok {
+			t.messagesDeleted(s.Key.ClientID, &sub)
+		}
+	})
+	d.Dests.Events.Removed.Add(func(q *dest.Destination) {
+		if clientID, sub, ok := parseQueue(q.Name.Name); ok && q.IsPlainQueue() {
+			t.messagesDeleted(clientID, &sub)
+		}
+	})
+	return t
+}
+
+func (t *Devices) newDevice(s *session) client {
+	s.owner = s.header.ClientID
+	return &Device{session: s, PacketIDs: PacketIDs{s: s}, devices: t}
+}
+
+// asDevice returns the client of a session of Devices, or nil if s is nil.
+func asDevice(s *session) *Device {
+	if s == nil {
+		return nil
+	}
+	return s.client.(*Device)
+}
+
+// HasSessions reports whether the broker has any session.
+func (t *Devices) HasSessions() bool { return len(t.byClientID) > 0 }
+
+// Request holds the session parameters of a CONNECT.
+type Request struct {
+	CleanStart bool
+	Expiry     uint32 // seconds, or Never
+	Will       *Will  // may be nil
+	Front
+}
+
+// Front is how a Device calls its connection.
+type Front struct {
+	// Detached is called when the connection has closed. The Device must not be used afterwards.
+	Detached func()
+	// Added is called with each subscription that arrives from another broker after Open.
+	Added func(*Subscription)
+	// Removed closes the consumer of a filter that the client has unsubscribed on another broker.
+	Removed func(filter string)
+	// Probe sends a PUBREL. The answer belongs to Device.Completed.
+	Probe func(id uint16)
+}
+
+// Open attaches a connection to the session of its client id. present reports whether an existing
+// session was resumed. send publishes the will with the connection's rights. The error is of kind
+// Denied if the session keeps messages that the connection's user may not read.
+func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
+	s *Device, present bool, err error) {
+	claim := t.claims[c.ClientID]
+	if claim == nil {
+		claim = t.newClaim(c, r)
+	}
+	if claim.lost {
+		return nil, false, message.Errorf(message.Unavailable,
+			"client %s has connected to another broker meanwhile", c.ClientID)
+	}
+	if s = asDevice(t.byClientID[c.ClientID]); s != nil && s.header.Expiry > 0 {
+		if err := s.checkUser(c.Rights, r.CleanStart); err != nil {
+			return nil, false, err
+		}
+		s.applyRights(c.Rights)
+	}
+	if s != nil && (s.header.Stamp < claim.Born || s.header.Expiry == 0) {
+		t.end(s.session)
+		s = nil
+	}
+	if present = s != nil; present {
+		loop.Stop(&s.expiry)
+		s.settleWill(c)
+	} else {
+		if r.Expiry > 0 && len(t.byClientID) >= MaxSessions {
+			return nil, false, message.Errorf(message.Limit, "broker %s has %d MQTT sessions: set"+
+				" offlineDurableSubscriberTimeout, or connect with a clean session", t.rt.Name, MaxSessions)
+		}
+		s = asDevice(t.create(c.ClientID))
+	}
+	s.conn = c
+	s.front = r.Front
+	s.rights = c.Rights
+	s.header.OfflineSince = 0
+	s.header.User = c.Rights.User()
+	delete(t.claims, c.ClientID)
+	present = s.connect(claim, present)
+	s.SetExpiry(r.Expiry)
+	s.setWill(r.Will, send)
+	s.save()
+	s.reviewConnect(claim)
+	return s, present, nil
+}
+
+func (t *Devices) connectionClosed(c *conn.Conn) {
+	if claim := t.claims[c.ClientID]; claim != nil && claim.conn == c {
+		delete(t.claims, c.ClientID)
+		t.network.Release(c.ClientID)
+	}
+	s := t.byClientID[c.ClientID]
+	if s == nil || s.conn != c {
+		return
+	}
+	s.front.Detached()
+	s.conn = nil
+	s.front = Front{}
+	s.history.unfinished = nil
+	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
+		s.rights = nil
+	}
+	asDevice(s).startWillDelay()
+	s.header.OfflineSince = t.rt.Wall()
+	s.save()
+	t.scheduleExpiry(s)
+}
+
+// messagesDeleted ends a subscription whose durable subscription or queue was deleted, for example
+// by an operator, while its client is offline. A session that keeps no other messages ends with it,
+// so that the client learns of the loss.
+func (t *Devices) messagesDeleted(clientID string, gone *Subscription) {
+	s := t.byClientID[clientID]
+	if s == nil || s.conn != nil {
+		return
+	}
+	sub := s.subscriptions[gone.Filter]
+	if sub == nil || sub.Durable != gone.Durable || sub.Queue != gone.Queue {
+		return
+	}
+	s.forget(sub)
+	for _, other := range s.subscriptions {
+		if other.KeepsOwn() {
+			return
+		}
+	}
+	s.header.Expiry = 0
+	s.save()
+	// The session ends later, because the caller may be iterating over the destinations.
+	t.scheduleExpiry(s)
+}
+
+func (t *Devices) newClaim(c *conn.Conn, r Request) *claim {
+	// This broker has made up the id, and no session will keep it, so no other broker can have it.
+	anonymous := c.ClientID == string(c.ID) && r.Expiry == 0
+	x := &claim{
+		Claim:  roaming.Claim{ClientID: c.ClientID, Login: c.Principal.User, State: roaming.Connecting},
+		conn:   c,
+		pinned: !c.Remote.LinkStealing || anonymous,
+	}
+	if s := t.byClientID[c.ClientID]; s != nil {
+		x.beaten = s.header.latest()
+		x.Born = s.header.Born
+		x.Native = s.header.native()
+	}
+	for _, l := range t.directory.keptListings(x.ClientID, x.Login) {
+		x.beaten = max(x.beaten, l.Stamp)
+	}
+	x.Stamp = t.network.NextStamp(x.beaten)
+	if r.CleanStart {
+		x.Born = x.Stamp
+		x.Native = false
+	}
+	if r.Will != nil {
+		x.Will = roaming.WillTopic(r.Will.Message)
+	}
+	return x
+}
+
+// Roams reports whether a connect may take a session away from another broker.
+func (t *Devices) Roams() bool { return t.network.Joined() }
+
+// Claim asks the other brokers to give up the session of a connection that has logged in. If it
+// returns true, Open should wait for ready, which is called in a later event unless the connection
+// closes first.
+func (t *Devices) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
+	if !t.network.Joined() || t.isApart(c.ClientID) {
+		return false
+	}
+	x := t.newClaim(c, r)
+	if x.pinned {
+		return false
+	}
+	t.claims[c.ClientID] = x
+	return t.ask(x, func() {
+		if t.claims[c.ClientID] == x { // else the connection has closed, or another has replaced it
+			ready()
+		}
+	})
+}
+
+// awaitLastPackets lets an MQTT connection execute its remaining input before a claim replaces it,
+// because the client may have closed it already. If it returns true, it calls done later.
+func (t *Devices) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
+	s := t.byClientID[c.ClientID]
+	if s == nil || s.conn == nil || c.State != roaming.Connecting {
+		return false
+	}
+	isReplaced := s.roams() && s.header.Login == c.Login && s.header.yieldsTo(c)
+	// The rest of the claimant's wait is for a probe and for the offer.
+	return isReplaced && s.conn.AwaitEnd(conn.BeforeReplacing(roaming.AnswerTime/4), done)
+}
+
+// Claimed implements roaming.Sessions.
+func (t *Devices) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
+	t.noteClaim(c, from)
+	judge := func() {
+		if s := asDevice(t.claimedSession(c, from, answered)); s != nil {
+			s.judge(c, from, answered)
+		}
+	}
+	if !t.awaitLastPackets(c, judge) {
+		judge()
+	}
+}
+
+// Noted implements roaming.Sessions.
+func (t *Devices) Noted(text []byte, from roaming.Route) (valid bool) {
+	n, valid := t.decode(text, from)
+	if n == nil {
+		return valid
+	}
+	if !t.outlivesBrokers() { // devices move between brokers with and without the setting
+		n.stripListing()
+	}
+	switch o := n.earlyOffer(); {
+	case o == nil:
+	case !t.outlivesBrokers():
+		return true
+	case o.Expiry == 0 || n.ClientID == "" || n.ClientID == message.SharedClientID:
+		return false
+	case n.Yield != nil && !t.hasRoomFor(n, from):
+		return true
+	}
+	return t.onNote(n, from)
+}
+
+// hasRoomFor reports whether this broker can take the session that a neighbour yields.
+func (t *Devices) hasRoomFor(n *note, from roaming.Route) bool {
+	s := t.byClientID[n.ClientID]
+	isFull := s == nil && len(t.byClientID) >= MaxSessions
+	return !isFull && !t.isApart(n.ClientID) && t.sessionFor(n.ClientID, n.Login, from) == s
+}
+
+// Restore recreates the sessions from a store's records, which must be sorted by key. The
+// destinations must have been restored first.
+func (t *Devices) Restore(records []store.Record) {
+	stored := t.restore(records, func(s *session, key string, value []byte) error {
+		return asDevice(s).PacketIDs.restore(key, value)
+	})
+	for _, s := range append(stored, t.adopt()...) {
+		asDevice(s).repeatCopies()
+		s.resume()
+	}
+}
+
+// adopt finds the durable subscriptions and queues that are named like ActiveMQ's MQTT
+// subscriptions but belong to no session, because they were imported or a record was lost. It adds
+// each to its client's session, and returns the sessions that it had to create. Those sessions are
+// stored when their clients connect.
+func (t *Devices) adopt() (created []*session) {
+	for _, d := range t.dests.All() {
+		var clientID string
+		var sub Subscription
+		var ok bool
+		if d.Durable != nil {
+			clientID = d.Durable.Key.ClientID
+			sub, ok = parseDurable(d.Durable.Key.Name, d.Name)
+			ok = ok && d.Durable.Metadata.Peer == ""
+		} else if d.IsPlainQueue() {
+			clientID, sub, ok = parseQueue(d.Name.Name)
+		}
+		if !ok {
+			continue
+		}
+		s := t.byClientID[clientID]
+		if s == nil {
+			s = t.create(clientID)
+			s.header.Expiry = Never
+			created = append(created, s)
+		}
+		if s.subscriptions[sub.Filter] == nil {
+			s.set(&sub)
+		}
+	}
+	return created
+}
