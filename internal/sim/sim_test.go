@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/store"
 	"hopwire/test/kit/need"
 )
 
@@ -52,3 +53,9 @@ func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) 
 
 // WireBytes lets the tests of package sim_test weigh frames.
 var WireBytes = wireBytes
+
+// PutRecord lets the tests of package sim_test change the store of a broker that is down.
+func (n *Node) PutRecord(key string, value []byte) error {
+	op := store.Op{Kind: store.PutRecord, Name: key, Value: value}
+	return syncing{n.disk.store}.Apply([]*store.Batch{{Ops: []store.Op{op}}})
+}

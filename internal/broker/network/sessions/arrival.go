@@ -23,7 +23,7 @@ const (
 	probePause = time.Second
 	idleProbes = 3
 	quickProbe = 250 * time.Millisecond
-	// copyPoll is how often a live part looks whether copyBacklog has finished.
+	// copyPoll is how often a session looks whether kept messages have been copied.
 	copyPoll = 100 * time.Millisecond
 	// drainPoll is how often a part that is being drained looks whether its messages have expired.
 	drainPoll = time.Second
@@ -36,7 +36,7 @@ type arrival struct {
 	holders map[message.BrokerID]roaming.Route // the brokers that have made offers
 	end     loop.Timer                         // forgets what the successors have had
 
-	keptFirst bool // kept messages belong before the live part; see beginWithKept
+	keptFirst bool // kept messages belong before the live part; see placeKept
 	isUnknown bool // other brokers may not know the subscription yet
 
 	// The state of lineage.Sources[0].
@@ -273,7 +273,7 @@ func (a *arrival) drain(stamp roaming.Stamp) {
 		name := sub.part(stamp)
 		switch from, to := s.durable(name), s.durable(sub.Durable); {
 		case name == "": // this filter has no such part
-		case to != nil && to.Copying, from != nil && from.Copying && from.Size() == 0:
+		case from != nil && from.Copying && from.Size() == 0:
 			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)

@@ -44,8 +44,8 @@ type client interface {
 	acceptKept(o *offer)
 	// prepareCopy is called before the kept messages of a listing are copied into listing.copy.
 	prepareCopy(l *listing, k *dest.Kept)
-	// standIn gives a session that has left the subscriptions of an element of bySession.
-	standIn(listings []*listing, isNew bool)
+	// standIn gives a session that has left the subscriptions of some backlogs.
+	standIn(backlogs []backlog, isNew bool)
 	// completeYield adds to an offer what a successor would otherwise learn from the client. It
 	// reports whether the session may be yielded.
 	completeYield(o *offer) bool

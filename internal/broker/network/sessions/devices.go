@@ -281,7 +281,7 @@ func (t *Devices) Restore(records []store.Record) {
 		return asDevice(s).PacketIDs.restore(key, value)
 	})
 	for _, s := range append(stored, t.adopt()...) {
-		asDevice(s).repeatCopies()
+		asDevice(s).resumeBacklogs()
 		s.resume()
 	}
 }

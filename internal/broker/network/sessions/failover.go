@@ -4,70 +4,46 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/domain/message"
 )
 
 // When a device's broker dies, its neighbours keep the device's messages in their network durable
-// subscriptions. If the device connects to one of them and subscribes again, it gets copies. The
-// originals go to the old broker when that returns, and the session's history then drops them.
+// subscriptions. With roamingClients, they usually offer these messages when the device connects
+// (kept.go). They cannot do so without that setting, if the device's broker is older than 0.6.0, or
+// if they have not missed that broker yet.
 //
-// With roamingClients, kept.go usually acts first. This file then serves a device whose broker is
-// older than 0.6.0, or has not been missed yet.
+// A device that connects to such a neighbour finds no session, and subscribes again. That tells the
+// neighbour what the listing does not, so the neighbour makes the offer to its own session then.
+// The originals go to the old broker when it returns, and the session's history drops them.
 
-// takeNeighboursBacklog is called for a durable subscription that the client itself has just made.
+// takeNeighboursBacklog gives a subscription the messages that wait here for the neighbour on which
+// the device has had the same subscription.
 func (s *Device) takeNeighboursBacklog(sub *Subscription) {
-	if l := s.continuedListing(sub); l != nil && !l.Taken { // see kept.go
-		s.copyBacklog(sub, l)
-	}
-}
-
-// copyBacklog gives a subscription the messages that wait here for the neighbour of a listing.
-func (s *Device) copyBacklog(sub *Subscription, l *listing) {
-	if !s.beginCopy(sub, l) {
+	d := &s.t.directory
+	l := s.continuedListing(sub)
+	hasMessages := func(kept *dest.Durable) bool { return kept.Size() > 0 }
+	if l == nil || l.Taken || !slices.ContainsFunc(d.keptFor(l), hasMessages) {
 		return
 	}
-	// The messages are on disk. New ones wait behind them in a live part, as in any other move.
-	sub = new(*s.subscriptions[sub.Filter])
-	live := part{Name: s.createDurable(sub, true), AwaitsCopy: true}
-	sub.Parts = append(slices.Clip(sub.Parts), live)
-	s.store(sub)
-	if h := &s.header; len(h.Sources) == 0 {
-		h.Sources = []source{{Broker: s.t.rt.ID}}
-		s.save()
-	}
-	s.freeze()
-	s.arrive()
-	s.resumeArrival(nil)
+	sub = s.subscriptions[sub.Filter]
+	o := s.t.newKeptOffer(l)
+	o.addBacklog(l, sub)
+	s.addLivePart(sub)
+	s.putLiveLast()
+	s.arrive().keptFirst = true
+	s.takeKept([]*offer{o})
 }
 
-// beginCopy reports whether the copy continues in the background.
-func (s *Device) beginCopy(sub *Subscription, l *listing) (background bool) {
-	kept := slices.DeleteFunc(s.t.directory.keptFor(l), func(d *dest.Durable) bool {
-		return d.Size() == 0
-	})
-	to := s.durable(sub.Durable)
-	if len(kept) == 0 || to == nil {
-		return false
-	}
-	isCurrent := func(m *message.Message) bool { return !s.t.network.IsStaleWill(m) }
-	return to.CopyBacklog(dest.Kept{In: kept, After: l.After, Wanted: isCurrent})
-}
-
-// repeatCopies begins the copies again that a restart has interrupted. The session stays unsettled
-// until its subscriptions are empty, so its history drops the messages that it gets twice.
-func (s *Device) repeatCopies() {
-	h := &s.header
-	if h.left() || len(h.Sources) == 0 {
+// resumeBacklogs takes each backlog again whose copy a restart may have interrupted. The history
+// drops the messages that the session then has twice.
+func (s *Device) resumeBacklogs() {
+	if s.header.left() || len(s.header.Sources) == 0 {
 		return
 	}
 	for _, sub := range s.durableSubscriptions() {
-		interrupted := slices.ContainsFunc(sub.Parts, func(p part) bool { return p.AwaitsCopy })
-		l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
-		if interrupted && l != nil && !l.Left {
-			h.HasRepeats = true
-			s.history.unsettle()
-			s.save()
-			s.beginCopy(sub, l)
+		l := s.continuedListing(sub)
+		isCopy := func(p part) bool { return p.AwaitsCopy || p.Stamp == l.source(s.t.rt.ID).Stamp }
+		if l != nil && slices.ContainsFunc(sub.Parts, isCopy) {
+			s.takeNeighboursBacklog(sub)
 		}
 	}
 }

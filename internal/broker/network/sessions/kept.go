@@ -29,6 +29,12 @@ import (
 // over. It is above someStamp, and below that of any connection.
 const standInStamp roaming.Stamp = 2
 
+// backlog is the messages that this broker keeps for one subscription of an absent neighbour.
+type backlog struct {
+	listing *listing
+	sub     *Subscription
+}
+
 // keptListings returns the listings of a session whose messages wait here for an absent neighbour,
 // oldest first.
 func (d *directory) keptListings(clientID, login string) []*listing {
@@ -53,8 +59,12 @@ func (d *directory) keptOfAnyLogin(clientID string) (all []*listing) {
 
 // isKept reports whether a listing's messages wait here, and are offered to its successor.
 func (d *directory) isKept(l *listing) bool {
-	isUnserved := !l.Taken && (l.Forgotten || d.isAbsent(l.peer))
-	return d.isOffered(l) && isUnserved && d.isListed(l) && len(d.keptFor(l)) > 0
+	return d.isOffered(l) && (l.Forgotten || d.isAbsent(l.peer)) && d.hasBacklog(l)
+}
+
+// hasBacklog reports whether this broker keeps messages for a listing that no successor has taken.
+func (d *directory) hasBacklog(l *listing) bool {
+	return !l.Taken && d.isListed(l) && len(d.keptFor(l)) > 0
 }
 
 // isOffered reports whether a listing says enough for an offer to a claim. A subscriber's claim
@@ -85,9 +95,6 @@ func bySession(listings []*listing) (sessions [][]*listing) {
 	return sessions
 }
 
-// filter returns the Filter of the listing's subscription.
-func (l *listing) filter() string { return cmp.Or(l.Device.Filter, jmsFilter) }
-
 // isBeingCopied reports whether a part is getting the listing's messages.
 func (l *listing) isBeingCopied() bool { return l.copy != nil && !l.copy.Dest.Gone }
 
@@ -111,25 +118,48 @@ func (l *listing) subscription() *Subscription {
 // keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic, so
 // the offer then has wanted, which may be nil. The result is nil if the subscription is unknown.
 func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
+	o := t.newKeptOffer(listings[0])
+	for _, l := range listings {
+		sub := l.subscription()
+		if sub == nil && wanted != nil && wanted.Topic == l.Topic {
+			sub = wanted.portable()
+			sub.Stamp = l.Stamp
+		}
+		if sub == nil {
+			return nil
+		}
+		o.addBacklog(l, sub)
+	}
+	return o
+}
+
+// newKeptOffer returns an offer for the session of a listing, still without subscriptions.
+func (t *table) newKeptOffer(l *listing) *offer {
+	o := &offer{Stamp: l.Stamp, Taken: l.Left, User: l.User, Sources: []source{l.source(t.rt.ID)}}
 	if t.isMQTT() {
-		return t.keptDeviceOffer(listings)
+		o.Born = min(l.Device.Born, l.Stamp)
+		o.Expiry = l.Device.Expiry
+		o.Owners = map[string]string{}
+		o.Partial = true
+		return o
 	}
-	l := listings[0]
-	sub := l.subscription()
-	if sub == nil && wanted != nil && wanted.Topic == l.Topic {
-		sub = wanted.portable()
-		sub.Stamp = l.Stamp
-	}
-	if sub == nil {
-		return nil
-	}
-	o := &offer{Stamp: l.Stamp, Taken: l.Left, Expiry: Never, User: l.User, Owner: l.Owner,
-		Subscriptions: []*Subscription{sub}, Sources: []source{l.source(t.rt.ID)}, Marks: true,
-		Lost: t.directory.sinceLost(l.peer)}
+	o.Expiry = Never
+	o.Owner = l.Owner
+	o.Marks = true
+	o.Lost = t.directory.sinceLost(l.peer)
 	if !l.Forgotten {
 		o.For = l.peer
 	}
 	return o
+}
+
+// addBacklog adds the subscription that a listing's messages belong to.
+func (o *offer) addBacklog(l *listing, sub *Subscription) {
+	o.Subscriptions = append(o.Subscriptions, sub)
+	o.backlogs = append(o.backlogs, backlog{l, sub})
+	if o.Owners != nil && l.Owner != "" {
+		o.Owners[sub.Filter] = l.Owner
+	}
 }
 
 // ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.
@@ -191,6 +221,17 @@ func (s *session) onLateKept(o *offer) {
 	}
 }
 
+// putLiveLast makes the live parts wait, so that kept messages can still be put before them.
+func (s *session) putLiveLast() {
+	h := &s.header
+	if live := s.t.liveSource(); !slices.Contains(h.Sources, live) {
+		h.Sources = append(h.Sources, live)
+	} else if h.Sources[0] == live {
+		s.arrive().stopSource()
+	}
+	s.freeze()
+}
+
 // putKeptFirst holds the live part back until the other brokers know the session's subscriptions.
 func (s *session) putKeptFirst() {
 	a := s.arrive()
@@ -215,25 +256,20 @@ func (s *session) takeKept(kept []*offer) {
 	h := &s.header
 	s.arrive()
 	for _, o := range kept {
-		isWanted := len(o.Subscriptions) > 0
-		hasPlace := isWanted && s.placeKept(o)
-		if !o.isOwn() {
-			continue
-		}
-		own := o.Sources[0]
-		var wanted []*listing
-		for _, l := range s.t.directory.keptListings(h.ClientID, h.Login) {
+		hasPlace := len(o.Subscriptions) > 0 && s.placeKept(o)
+		var wanted []backlog
+		for _, b := range o.backlogs {
 			switch {
-			case l.source(s.t.rt.ID) != own:
-			case isWanted && (!s.t.isMQTT() || s.continues(l.subscription())):
-				wanted = append(wanted, l)
+			case !s.t.directory.hasBacklog(b.listing):
+			case slices.Contains(o.Subscriptions, b.sub) && s.continues(b.sub):
+				wanted = append(wanted, b)
 			default:
-				s.t.directory.setTaken(l)
+				s.t.directory.setTaken(b.listing)
 			}
 		}
 		s.copyKept(wanted)
-		if len(wanted) > 0 && !hasPlace && !slices.Contains(h.Sources, own) {
-			h.Sources = append(h.Sources, own)
+		if len(wanted) > 0 && !hasPlace && !slices.Contains(h.Sources, o.Sources[0]) {
+			h.Sources = append(h.Sources, o.Sources[0])
 		}
 	}
 	h.HasRepeats = true // another copy of the session may have the same messages
@@ -271,7 +307,7 @@ func (t *table) onKeptPull(n *note, from roaming.Route) *session {
 			continue
 		}
 		if asked := t.applyPull(p, listings, from); len(asked) > 0 {
-			t.standIn(asked, p.Stamp).copyKept(asked)
+			t.standIn(asked, p.Stamp)
 		}
 	}
 	s := t.sessionFor(n.ClientID, n.Login, from)
@@ -325,8 +361,8 @@ func (t *table) reaches(to roaming.Route, l *listing) bool {
 	})
 }
 
-// standIn returns a session that has left and has the subscriptions of an element of bySession.
-// follows is the stamp of the successor, if the session is new.
+// standIn copies the kept messages of an element of bySession into a session that has left, and
+// returns that session. follows is the stamp of the successor, if the session is new.
 func (t *table) standIn(listings []*listing, follows roaming.Stamp) *session {
 	s := t.byClientID[listings[0].ClientID]
 	isNew := s == nil
@@ -336,17 +372,19 @@ func (t *table) standIn(listings []*listing, follows roaming.Stamp) *session {
 		s.header.Created = t.rt.Wall()
 		s.header.LeftAt = t.rt.Wall()
 	}
-	s.client.standIn(listings, isNew)
+	backlogs := t.keptOffer(listings, nil).backlogs
+	s.client.standIn(backlogs, isNew)
 	s.save()
+	s.copyKept(backlogs)
 	return s
 }
 
-// adoptListed gives a stand-in the subscription of a listing.
-func (s *session) adoptListed(l *listing, sub *Subscription) *Subscription {
-	s.header.User = l.User
+// adoptBacklog gives a stand-in the subscription of a backlog.
+func (s *session) adoptBacklog(b backlog) *Subscription {
+	s.header.User = b.listing.User
 	s.rights = nil
-	sub = s.adopt(sub)
-	s.continueOwner(sub, l.Owner)
+	sub := s.adopt(b.sub)
+	s.continueOwner(sub, b.listing.Owner)
 	return sub
 }
 
@@ -364,11 +402,12 @@ func (t *table) decodeOwner(text string) *access.Owner {
 	return owner
 }
 
-// copyKept gives the subscription of each listing a frozen part with the listing's messages.
-func (s *session) copyKept(listings []*listing) {
+// copyKept gives the subscription of each backlog a frozen part with copies of the messages.
+func (s *session) copyKept(backlogs []backlog) {
 	var begun []*listing
-	for _, l := range listings {
-		sub := s.subscriptions[l.filter()]
+	for _, b := range backlogs {
+		l := b.listing
+		sub := s.subscriptions[b.sub.Filter]
 		if sub == nil || !sub.ownsDurable() {
 			s.t.directory.setTaken(l)
 			continue

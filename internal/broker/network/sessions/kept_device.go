@@ -66,22 +66,8 @@ func (l *listing) deviceSubscription() *Subscription {
 		Stamp: l.Subscribed}
 }
 
-func (t *table) keptDeviceOffer(listings []*listing) *offer {
-	first := listings[0]
-	o := &offer{Stamp: first.Stamp, Born: min(first.Device.Born, first.Stamp), Taken: first.Left,
-		Expiry: first.Device.Expiry, User: first.User, Sources: []source{first.source(t.rt.ID)},
-		Owners: map[string]string{}, Partial: true}
-	for _, l := range listings {
-		o.Subscriptions = append(o.Subscriptions, l.subscription())
-		if l.Owner != "" {
-			o.Owners[l.filter()] = l.Owner
-		}
-	}
-	return o
-}
-
-func (s *Device) standIn(listings []*listing, isNew bool) {
-	if h, first := &s.header, listings[0]; isNew {
+func (s *Device) standIn(backlogs []backlog, isNew bool) {
+	if h, first := &s.header, backlogs[0].listing; isNew {
 		h.Login = first.Login
 		h.Stamp = max(first.Stamp, standInStamp) // only a later clean start may end it
 		h.Expiry = first.Device.Expiry
@@ -89,15 +75,15 @@ func (s *Device) standIn(listings []*listing, isNew bool) {
 		h.Partial = true
 		s.depart()
 	}
-	for _, l := range listings {
-		if old := s.subscriptions[l.filter()]; l.Group != "" || (old != nil && old.KeepsOwn()) {
+	for _, b := range backlogs {
+		l := b.listing
+		if old := s.subscriptions[b.sub.Filter]; l.Group != "" || (old != nil && old.KeepsOwn()) {
 			continue
 		}
-		sub := l.subscription()
 		if !l.Forgotten {
-			sub.Presumed = l.Stamp
+			b.sub.Presumed = l.Stamp
 		}
-		s.announceOwner(s.adoptListed(l, sub), l.Owner)
+		s.announceOwner(s.adoptBacklog(b), l.Owner)
 	}
 }
 
@@ -188,12 +174,7 @@ func (s *Device) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscript
 		added = append(added, s.addKeptFilters(o)...)
 	}
 	if len(added) > 0 {
-		if live := s.t.liveSource(); !slices.Contains(h.Sources, live) {
-			h.Sources = append(h.Sources, live)
-		} else if h.Sources[0] == live {
-			s.arrive().stopSource()
-		}
-		s.freeze()
+		s.putLiveLast()
 	}
 	if len(added) > 0 || hasNew {
 		s.putKeptFirst()

@@ -32,16 +32,15 @@ func (s *subscriber) currentDefinition() string {
 
 func (s *subscriber) prepareCopy(l *listing, k *dest.Kept) { k.HasCopies = s.mayHaveFed(l) }
 
-func (s *subscriber) standIn(listings []*listing, isNew bool) {
+func (s *subscriber) standIn(backlogs []backlog, isNew bool) {
 	if isNew {
 		s.header.Expiry = Never
 		s.header.Stamp = standInStamp
 		s.depart()
 	}
-	l := listings[0]
-	s.keepOnly(definitionOf(l.subscription()))
+	s.keepOnly(definitionOf(backlogs[0].sub))
 	if s.subscriptions[jmsFilter] == nil {
-		s.adoptListed(l, l.subscription())
+		s.adoptBacklog(backlogs[0])
 	}
 }
 
@@ -67,8 +66,7 @@ func (s *subscriber) beginWithKept(kept []*offer) {
 	}
 	if !slices.Contains(h.Sources, s.t.liveSource()) {
 		s.makeRoom(s.subscriptions[jmsFilter], h.Stamp)
-		h.Sources = append(h.Sources, s.t.liveSource())
-		s.freeze()
+		s.putLiveLast()
 	}
 	s.putKeptFirst()
 }

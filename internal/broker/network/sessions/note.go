@@ -93,6 +93,8 @@ type offer struct {
 	Partial bool          `json:"partial,omitempty"` // as in lineage
 
 	from roaming.Route // zero for the state of this broker's own session
+	// backlogs has the kept messages of an offer that this broker has made.
+	backlogs []backlog
 }
 
 func (o *offer) isOwn() bool { return o.from.Path == nil }

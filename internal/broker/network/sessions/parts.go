@@ -21,7 +21,8 @@ type part struct {
 	// Stamp is livePart for the part that gets what is published in place of Durable. Any other part
 	// is frozen, and was Durable during the connection with this stamp.
 	Stamp roaming.Stamp `json:"stamp,omitempty"`
-	// AwaitsCopy means that Durable is still getting a neighbour's backlog; see copyBacklog.
+	// AwaitsCopy is only read. Releases before 0.7.0 set it on the live part while they copied a
+	// neighbour's backlog straight into Durable; see resumeBacklogs.
 	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
 	// IsMarked means that it has kept messages, of which those that the subscriber may have had are
 	// marked already.
@@ -103,6 +104,12 @@ func (s *session) makeRoom(old *Subscription, before roaming.Stamp) {
 		older := part{Name: s.client.setAside(sub, d), Stamp: before}
 		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, older)
 	}
+	s.addLivePart(sub)
+}
+
+// addLivePart stores a subscription with a part that gets what is published in place of Durable.
+func (s *session) addLivePart(old *Subscription) {
+	sub := new(*old)
 	if sub.part(livePart) == "" {
 		sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.client.createDurable(sub, true)})
 	}

@@ -180,7 +180,6 @@ func (t *table) adoptListings(listings []*listing) (adopted bool) {
 		t.directory.setTaken(l) // the client has replaced that subscription
 	default:
 		s = t.standIn(listings, l.Stamp+1)
-		s.copyKept(listings)
 		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
 	}
 	return false

@@ -51,7 +51,7 @@ type header struct {
 	// Provisional means that the session had no user, and has a subscription that User may not read.
 	// Either the right was withdrawn, or the session is somebody else's.
 	Provisional bool `json:"provisional,omitempty"`
-	// HasRepeats means that a subscription may have some messages twice; see repeatCopies.
+	// HasRepeats means that a subscription may have some messages twice; see takeKept.
 	HasRepeats bool `json:"hasRepeats,omitempty"`
 	// KeepUntil is when the last message has returned from the redeliveryPlugin, in ms since the
 	// epoch. A session that has left does not end before.
