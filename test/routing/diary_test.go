@@ -127,6 +127,12 @@ func (d *diary) moves(to *sim.Node) {
 }
 
 func (d *diary) connected(present bool) {
+	// A congested link delays the CONNACK, and the device sends an UNSUBSCRIBE only after the CONNACK.
+	for _, s := range d.subscriptions {
+		if s.to != never && s.to > d.visits[len(d.visits)-1].from {
+			s.to = d.world.Now()
+		}
+	}
 	switch {
 	case present || len(d.visits) == 1:
 	case d.outageAt(d.world.Now()) != nil:

@@ -371,7 +371,8 @@ func journeySeeds(t *testing.T) (from, to uint64) {
 }
 
 // rareJourneys unsubscribe during a partition: the last filter, and one that is subscribed again.
-var rareJourneys = []uint64{800, 1422}
+// The third unsubscribes while a congested link delays its CONNACK.
+var rareJourneys = []uint64{800, 1422, 456}
 
 func TestAMovingDeviceGetsWhatOneBrokerWouldGiveIt(t *testing.T) {
 	playJourneys(t, false, rareJourneys)
