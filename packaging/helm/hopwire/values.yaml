@@ -125,7 +125,7 @@ failover:
 
 replicated:
   storage:
-    # Leave room for the store twice, and for 1 GiB of log.
+    # Leave room for about three times the store, plus 1 GiB.
     size: 8Gi
     # The default is the cluster's.
     storageClassName: ""
