@@ -110,19 +110,35 @@ type Succession struct {
 // Consumed adds the encoded Digest of messages that the subscriber has had on any broker.
 func (s *Succession) Consumed(encoded [2][]byte) { s.handed.Merge(encoded, recentRuns) }
 
-// Published records a message that a topic has added.
-func (s *Succession) Published(m *message.Message) {
-	s.published.Add(&m.ID, m.Destination.Name, recentRuns)
+// RetainedName returns the name under which a Digest has the retained copies of a topic's messages.
+// Such a copy has the id of its message, but a subscriber who has got the copy still needs the
+// message. The copy precedes the backlog, whose last message would otherwise be an older value.
+func RetainedName(topic string) string { return topic + "\x00retained" }
+
+func nameOf(m *message.Message, isRetained bool) string {
+	if isRetained {
+		return RetainedName(m.Destination.Name)
+	}
+	return m.Destination.Name
+}
+
+// Published records a message, or a retained copy, that a topic has added.
+func (s *Succession) Published(m *message.Message, isRetained bool) {
+	s.published.Add(&m.ID, nameOf(m, isRetained), recentRuns)
 }
 
 // WasHanded reports whether a topic's message has already been handed over. s may be nil.
 func (s *Succession) WasHanded(m *message.Message) bool { return s != nil && s.handed.Has(m) }
 
-// Admit records a message that is handed over, and reports whether it is new.
-func (s *Succession) Admit(m *message.Message) bool {
-	if s.published.Has(m) || s.handed.Has(m) {
+// Admit records a message, or a retained copy, that is handed over. It reports whether that is new.
+func (s *Succession) Admit(m *message.Message, isRetained bool) bool {
+	has := func(name string) bool {
+		return s.published.HasID(&m.ID, name) || s.handed.HasID(&m.ID, name)
+	}
+	name := nameOf(m, isRetained)
+	if has(m.Destination.Name) || (isRetained && has(name)) {
 		return false
 	}
-	s.handed.Add(&m.ID, m.Destination.Name, recentRuns)
+	s.handed.Add(&m.ID, name, recentRuns)
 	return true
 }

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/recovery"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -215,11 +216,21 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 // BeginSuccession makes the subscription a successor that knows its messages in memory.
 func (s *Durable) BeginSuccession(key int64) {
 	s.Successor = &audit.Succession{Key: key}
-	s.Dest.Queue.EachHeld(func(e *queue.Entry) { s.Successor.Published(e.Message) })
+	s.Dest.Queue.EachHeld(func(e *queue.Entry) { s.notePublished(e.Message) })
 	s.Dest.Queue.EachPending(func(e *queue.Entry) bool {
-		s.Successor.Published(e.Message)
+		s.notePublished(e.Message)
 		return true
 	})
+}
+
+func (s *Durable) notePublished(m *message.Message) {
+	s.Successor.Published(m, recovery.IsImage(m))
+}
+
+// AdmitHandedOver records a message that is handed over to a successor, and reports whether the
+// successor has not had it.
+func (s *Durable) AdmitHandedOver(m *message.Message) bool {
+	return s.Successor.Admit(m, recovery.IsImage(m))
 }
 
 // AttachBridge makes a bridge the reader of the subscription. A subscription that is being handed

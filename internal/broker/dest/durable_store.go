@@ -93,7 +93,7 @@ func (k *Deposit) Add(h *Binding) {
 		h.log.RetainNew(k.seq, m.Size())
 	}
 	if s.Successor != nil {
-		s.Successor.Published(m)
+		s.notePublished(m)
 	}
 	var e *queue.Entry
 	if k.staged == nil {

@@ -27,6 +27,15 @@ func Marked(m *message.Message) bool {
 	return ok && strings.EqualFold(fmt.Sprint(value), "true")
 }
 
+// IsImage reports whether a message is the version that Unmark has made for later consumers.
+func IsImage(m *message.Message) bool {
+	if !bytes.Contains(m.Properties, retain) { // Retained begins with Retain
+		return false
+	}
+	value, _ := m.Property(Retained)
+	return value == true
+}
+
 // Unmark returns two versions of a marked message: plain for current consumers, and image for later
 // ones. image is nil if the body is empty, which clears the retained message.
 func Unmark(m *message.Message) (plain, image *message.Message, err error) {

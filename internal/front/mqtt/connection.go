@@ -19,11 +19,11 @@ type connection struct {
 	client   *converter.Client
 	peer     *peer
 	clientID string
-	origin   int64             // marks the client's messages; see originOf
+	origin   int64            // marks the client's messages; see originOf
 	state    *sessions.Device // nil before the CONNACK
-	closing  bool              // no more packets are executed; state must not be used
-	leaving  bool              // DISCONNECT has arrived
-	claiming *claiming         // set while the other brokers are asked for the session
+	closing  bool             // no more packets are executed; state must not be used
+	leaving  bool             // DISCONNECT has arrived
+	claiming *claiming        // set while the other brokers are asked for the session
 	// leftSession means that the client has asked to resume a session, which this connection yields.
 	leftSession bool
 

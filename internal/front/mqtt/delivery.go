@@ -29,15 +29,18 @@ type delivery struct {
 	flight  *inFlight              // nil at QoS 0
 	qos     uint8
 	dup     bool
-	skipped bool // nothing is sent, but the session must still count the delivery
-	storing bool // the packet id is being written to the store
+	// isRetained marks the retained message of a new subscription, if that subscription is durable.
+	isRetained bool
+	skipped    bool // nothing is sent, but the session must still count the delivery
+	storing    bool // the packet id is being written to the store
 }
 
 // inFlight is a PUBLISH with a packet id that the client has not fully acknowledged.
 type inFlight struct {
-	ID      uint16
-	state   *sessions.Flight
-	receipt converter.Receipt // zero once the message is acknowledged
+	ID         uint16
+	state      *sessions.Flight
+	receipt    converter.Receipt // zero once the message is acknowledged
+	isRetained bool              // as in delivery
 }
 
 // outbound is the state of the deliveries to the client.
@@ -137,7 +140,7 @@ func (c *connection) admit(f *delivery) bool {
 		state = c.state.PacketIDs.Begin(key.filter, f.qos, m)
 	}
 	o.open++
-	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt()}
+	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt(), isRetained: f.isRetained}
 	f.dup = resumed != nil || f.Redelivery > 0 && !f.options.Shared
 	// Store the packet id before sending. After a crash the message must be resent with the same id,
 	// or the client would accept it twice.
@@ -153,6 +156,7 @@ func (c *connection) admit(f *delivery) bool {
 // drop consumes a message that the client must not get, and reports whether it did.
 func (c *connection) drop(f *delivery) bool {
 	m := f.Message
+	f.isRetained = f.options.Durable != "" && isRetained(m)
 	var ack *message.MessageAck
 	switch {
 	case f.options.NoLocal && m.ID.Producer.Value == c.origin,
@@ -165,7 +169,7 @@ func (c *connection) drop(f *delivery) bool {
 		ack.PoisonCause = &message.Throwable{Class: "java.io.IOException", Message: fmt.Sprintf(
 			"it exceeds the maximum packet size of MQTT client %s, %d bytes", c.clientID,
 			c.peer.packetLimit)}
-	case f.options.Durable != "" && !isRetained(m) && c.state.Repeats(f.options.Filter, &m.ID, f.From):
+	case f.options.Durable != "" && !f.isRetained && c.state.Repeats(f.options.Filter, &m.ID, f.From):
 		ack = new(f.Receipt()).Ack(message.IndividualAck)
 	default:
 		return false
@@ -205,7 +209,7 @@ func (c *connection) transmit(f *delivery) {
 		c.client.Deliver(f, &f.Delivery)
 		c.countDelivered(f)
 	default:
-		c.state.Consumed(f.options.Filter, &f.Message.ID, f.From)
+		c.state.Consumed(f.options.Filter, &f.Message.ID, f.From, f.isRetained)
 		c.client.DeliverAndAck(f, &f.Delivery)
 	}
 }
@@ -244,7 +248,7 @@ func (c *connection) acknowledged(p *ackPacket) {
 		c.Frame(refuse(protocolError, "invalid %s: it does not fit packet id %d", p.kind, p.id))
 	case p.kind == pubRec && p.code < unspecified:
 		if !released {
-			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From)
+			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From, f.isRetained)
 			c.state.PacketIDs.Release(f.state)
 			c.client.Acknowledge(f.receipt, nil)
 		}
@@ -254,7 +258,7 @@ func (c *connection) acknowledged(p *ackPacket) {
 		c.out.open--
 		c.state.PacketIDs.Finish(f.state)
 		if !released {
-			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From)
+			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From, f.isRetained)
 			c.client.Acknowledge(f.receipt, nil)
 		}
 		c.pump()

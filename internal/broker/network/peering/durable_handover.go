@@ -83,7 +83,7 @@ func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 	if why == "" && p.devices.IsStaleWill(m) {
 		why = message.Followed
 	}
-	if why == "" && !s.Successor.Admit(m) {
+	if why == "" && !s.AdmitHandedOver(m) {
 		why = message.DuplicateMessage
 	}
 	if why != "" {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
@@ -52,9 +53,13 @@ func (s *Device) Subscribe(sub *Subscription) {
 	}
 }
 
-// Consumed records that the client has acknowledged a subscription's message. A copy that another
-// broker has kept for the client is then not delivered again.
-func (s *Device) Consumed(filter string, id *message.MessageID, topic message.Destination) {
+// Consumed records that the client has acknowledged a subscription's message, or its retained copy.
+// The same message or copy that another broker has kept for the client is then not delivered.
+func (s *Device) Consumed(filter string, id *message.MessageID, topic message.Destination,
+	isRetained bool) {
+	if isRetained {
+		topic.Name = audit.RetainedName(topic.Name)
+	}
 	s.history.add(filter, id, topic)
 }
 
