@@ -33,11 +33,11 @@ func TestACopyThatAnOlderReleaseHasBegunIsFinished(t *testing.T) {
 		crash a`))(t)
 
 	a := s.World().Node("a")
-	keptPart := regexp.MustCompile(`("parts":\[\{"name":"[^"]*")\},\{[^}]*\}`)
+	keptPart := regexp.MustCompile(`("awaitsCopy":true\}),\{[^}]*\}`)
 	keptSource := regexp.MustCompile(`("sources":\[)\{[^}]*"kept":true\},`)
 	rewritten := 0
 	for _, r := range must.Get(a.Records())(t) {
-		value := keptPart.ReplaceAll(r.Value, []byte(`$1,"awaitsCopy":true}`))
+		value := keptPart.ReplaceAll(r.Value, []byte(`$1`))
 		value = keptSource.ReplaceAll(value, []byte(`$1`))
 		if len(value) == len(r.Value) {
 			continue

@@ -49,7 +49,7 @@ func (s *Device) SubscriptionCount() int { return len(s.subscriptions) }
 // has the same Durable and Queue or has neither.
 func (s *Device) Subscribe(sub *Subscription) {
 	if s.subscribe(sub) {
-		s.takeNeighboursBacklog(sub)
+		s.takeNeighboursBacklog(sub.Filter)
 	}
 }
 

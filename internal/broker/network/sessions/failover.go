@@ -17,18 +17,18 @@ import (
 
 // takeNeighboursBacklog gives a subscription the messages that wait here for the neighbour on which
 // the device has had the same subscription.
-func (s *Device) takeNeighboursBacklog(sub *Subscription) {
-	d := &s.t.directory
+func (s *Device) takeNeighboursBacklog(filter string) {
+	sub := s.subscriptions[filter]
 	l := s.continuedListing(sub)
 	hasMessages := func(kept *dest.Durable) bool { return kept.Size() > 0 }
-	if l == nil || l.Taken || !slices.ContainsFunc(d.keptFor(l), hasMessages) {
+	if l == nil || l.Taken || !slices.ContainsFunc(s.t.directory.keptFor(l), hasMessages) {
 		return
 	}
-	sub = s.subscriptions[sub.Filter]
 	o := s.t.newKeptOffer(l)
 	o.addBacklog(l, sub)
-	s.addLivePart(sub)
+	s.addLivePart(sub, part{AwaitsCopy: true})
 	s.putLiveLast()
+	// No other broker is a source, so the live part need not wait for them as in putKeptFirst.
 	s.arrive().keptFirst = true
 	s.takeKept([]*offer{o})
 }
@@ -40,10 +40,8 @@ func (s *Device) resumeBacklogs() {
 		return
 	}
 	for _, sub := range s.durableSubscriptions() {
-		l := s.continuedListing(sub)
-		isCopy := func(p part) bool { return p.AwaitsCopy || p.Stamp == l.source(s.t.rt.ID).Stamp }
-		if l != nil && slices.ContainsFunc(sub.Parts, isCopy) {
-			s.takeNeighboursBacklog(sub)
+		if slices.ContainsFunc(sub.Parts, func(p part) bool { return p.AwaitsCopy }) {
+			s.takeNeighboursBacklog(sub.Filter)
 		}
 	}
 }

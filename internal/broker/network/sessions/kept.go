@@ -115,8 +115,9 @@ func (l *listing) subscription() *Subscription {
 		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, Stamp: l.Subscribed}
 }
 
-// keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic, so
-// the offer then has wanted, which may be nil. The result is nil if the subscription is unknown.
+// keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic. The
+// offer then assumes wanted, the subscription that the client asks for. The result is nil if wanted
+// is nil too, or is for another topic.
 func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 	o := t.newKeptOffer(listings[0])
 	for _, l := range listings {
@@ -260,8 +261,9 @@ func (s *session) takeKept(kept []*offer) {
 		var wanted []backlog
 		for _, b := range o.backlogs {
 			switch {
-			case !s.t.directory.hasBacklog(b.listing):
+			case !s.t.directory.hasBacklog(b.listing): // it has been taken or given up already
 			case slices.Contains(o.Subscriptions, b.sub) && s.continues(b.sub):
+				// The caller has removed from the offer each subscription that the client has replaced.
 				wanted = append(wanted, b)
 			default:
 				s.t.directory.setTaken(b.listing)
@@ -372,7 +374,10 @@ func (t *table) standIn(listings []*listing, follows roaming.Stamp) *session {
 		s.header.Created = t.rt.Wall()
 		s.header.LeftAt = t.rt.Wall()
 	}
-	backlogs := t.keptOffer(listings, nil).backlogs
+	var backlogs []backlog
+	for _, l := range listings {
+		backlogs = append(backlogs, backlog{l, l.subscription()})
+	}
 	s.client.standIn(backlogs, isNew)
 	s.save()
 	s.copyKept(backlogs)

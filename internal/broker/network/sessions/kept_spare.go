@@ -295,6 +295,7 @@ func (d *directory) setTaken(l *listing) {
 	l.copy = nil
 	switch {
 	case !d.isListed(l):
+	case !d.isOffered(l): // the originals go to the neighbour, and serve each later session here
 	case l.Forgotten:
 		d.remove(l)
 	case d.isAbsent(l.peer):

@@ -21,8 +21,8 @@ type part struct {
 	// Stamp is livePart for the part that gets what is published in place of Durable. Any other part
 	// is frozen, and was Durable during the connection with this stamp.
 	Stamp roaming.Stamp `json:"stamp,omitempty"`
-	// AwaitsCopy is only read. Releases before 0.7.0 set it on the live part while they copied a
-	// neighbour's backlog straight into Durable; see resumeBacklogs.
+	// AwaitsCopy marks a live part that waits behind a neighbour's backlog; see resumeBacklogs.
+	// Releases before 0.7.0 copied that backlog straight into Durable.
 	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
 	// IsMarked means that it has kept messages, of which those that the subscriber may have had are
 	// marked already.
@@ -104,14 +104,16 @@ func (s *session) makeRoom(old *Subscription, before roaming.Stamp) {
 		older := part{Name: s.client.setAside(sub, d), Stamp: before}
 		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, older)
 	}
-	s.addLivePart(sub)
+	s.addLivePart(sub, part{})
 }
 
 // addLivePart stores a subscription with a part that gets what is published in place of Durable.
-func (s *session) addLivePart(old *Subscription) {
+// If the subscription has no such part yet, live gets a name and becomes that part.
+func (s *session) addLivePart(old *Subscription, live part) {
 	sub := new(*old)
 	if sub.part(livePart) == "" {
-		sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.client.createDurable(sub, true)})
+		live.Name = s.client.createDurable(sub, true)
+		sub.Parts = append(slices.Clip(sub.Parts), live)
 	}
 	s.store(sub)
 }

@@ -175,14 +175,19 @@ func (t *table) adoptListings(listings []*listing) (adopted bool) {
 		s.onLateKept(o)
 	case s != nil && s.header.Born > l.Stamp:
 		t.directory.dropEnded(new(s.claim()), roaming.Route{})
-	case s != nil && !t.isMQTT() && s.header.Stamp > l.Stamp &&
-		asSubscriber(s).currentDefinition() != definitionOf(o.Subscriptions[0]):
+	case s != nil && !t.isMQTT() && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
 		t.directory.setTaken(l) // the client has replaced that subscription
 	default:
 		s = t.standIn(listings, l.Stamp+1)
 		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
 	}
 	return false
+}
+
+// hasDefinitionOf reports whether a subscriber's session has the topic and selector of an offer.
+func (s *session) hasDefinitionOf(o *offer) bool {
+	sub := s.subscriptions[jmsFilter]
+	return sub != nil && definitionOf(sub) == definitionOf(o.Subscriptions[0])
 }
 
 // forgetRetired removes what is left of a retired neighbour whose subscriptions have been adopted.
