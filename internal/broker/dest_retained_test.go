@@ -63,6 +63,25 @@ func TestAWriteThatAFullStoreHoldsDoesNotUndoALaterChangeOfItsRecord(t *testing.
 	}
 }
 
+// Only the second message is for the durable subscription, so the store refuses only that send.
+func TestAFullStoreLosesNoConfirmedRetainedMessageToALaterSend(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	h.subscribe("c", "s", "t", func(c *message.ConsumerInfo) { c.Selector = "JMSType = 'x'" }).leave()
+	p, other := h.connect("p", "p", "", nil), h.connect("other", "other", "", nil)
+	p.mustDo(retainedMessage(t, p, 1, true))
+	selected := retainedMessage(t, other, 3, true)
+	selected.Type = "x"
+	first := p.submit(retainedMessage(t, p, 2, true))
+	second := other.submitThenFillStore(selected)
+	h.run()
+	if !p.answered(first) || other.answered(second) {
+		t.Fatalf("confirmed: %t and %t, want only the first", p.answered(first), other.answered(second))
+	}
+	if got := storedRetained(t, h); got < 2 {
+		t.Errorf("the store retains message %d, which a confirmed send has replaced", got)
+	}
+}
+
 // retainedSequence returns the sequence of the retained message of topic "t", or 0.
 func retainedSequence(h *testBroker) int64 {
 	if d := h.b.dests.Find(topicNamed("t")); d != nil && d.Retained() != nil {

@@ -148,6 +148,15 @@ func (j *Journal) Separately(f func()) *Group {
 	return g
 }
 
+// Unheld runs f outside the open write group, if there is one. The changes of f must add no
+// message. A full store then does not hold them back together with the open group.
+func (j *Journal) Unheld(f func()) {
+	outer := j.open
+	j.open = nil
+	f()
+	j.open = outer
+}
+
 // Withdraw cancels a group that has not been handed over, or that the store has refused.
 func (j *Journal) Withdraw(g *Group) {
 	for _, o := range g.ops {

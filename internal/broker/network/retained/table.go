@@ -328,10 +328,17 @@ func clearingOf(m *message.Message) *message.Message {
 }
 
 // store brings the entry's record up to date.
+//
+// The journal writes only the last of several unwritten changes to a record. If a full store could
+// hold that change back with its sender's other writes, the sender of the previous version would be
+// confirmed although neither version is stored.
 func (t *Table) store(e *entry) {
-	if !t.Runtime.Persistent {
-		return
+	if t.Runtime.Persistent {
+		t.Journal.Unheld(func() { t.changeRecord(e) })
 	}
+}
+
+func (t *Table) changeRecord(e *entry) {
 	m := e.message
 	key := recordPrefix + e.name.Name
 	// Flow control keeps a client's persistent messages from a full disk, but not the others.
