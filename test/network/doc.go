@@ -187,6 +187,8 @@
 //	tail a q.orders as T [selector=(…)] [user=NAME] [stalled]
 //	    Watches as hopwire tail does. A stalled watcher reads nothing until tailed.
 //	make a q.orders · delete a q.orders · pauseQueue a q.orders [off]
+//	transfer a q.orders topic://T
+//	    Acts like hopwire move, and prints the result when the move has ended.
 //	unsubscribe b as CB1 durable=name [tries]
 //	    With tries, the command does nothing if the broker is down or refuses.
 //	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME

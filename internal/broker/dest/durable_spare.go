@@ -69,14 +69,19 @@ func (d *Destination) IsForNobody(m *message.Message) bool {
 	mayForward := func(b Bridge) bool {
 		return b.Decide(d, m, 0, rt.Mono(), rt.Mono()).Reason != message.SelectorNoMatch
 	}
-	mayKeep := func(h *Binding) bool {
+	return d.Queue == nil && !d.passesOn(m) && !slices.ContainsFunc(d.Consumers, selects) &&
+		!slices.ContainsFunc(d.Bridges, mayForward) && !d.mayHaveDurableFor(m)
+}
+
+// mayHaveDurableFor reports whether a durable subscriber of a topic, here or on another broker, may
+// select a message that is published on this broker now.
+func (d *Destination) mayHaveDurableFor(m *message.Message) bool {
+	return slices.ContainsFunc(d.Bindings, func(h *Binding) bool {
 		if t := &h.Sub.Metadata; t.Peer != "" {
-			return len(t.Ways) > 0 || !h.Sub.isUnselected(m, rt.Wall())
+			return len(t.Ways) > 0 || !h.Sub.isUnselected(m, d.r.rt.Wall())
 		}
 		return h.Sub.Refuses(m) == ""
-	}
-	return d.Queue == nil && !d.passesOn(m) && !slices.ContainsFunc(d.Consumers, selects) &&
-		!slices.ContainsFunc(d.Bridges, mayForward) && !slices.ContainsFunc(d.Bindings, mayKeep)
+	})
 }
 
 // wantsOnlySpares reports whether a peer's message has come to a topic only for subscribers that

@@ -250,8 +250,9 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 	return false
 }
 
-// Selects reports whether a queue or a subscriber would get a message that is sent to d now. It
-// cannot tell what the subscribers behind a bridge's durable subscription select.
+// Selects reports whether a queue or a subscriber would get a message that is sent to d now. A
+// network durable subscription counts as a subscriber, unless its bridge knows that nobody on or
+// behind the peer selects the message.
 func (d *Destination) Selects(m *message.Message) bool {
 	r := d.r
 	copies := []virtual.Target{{To: d.Name}}
@@ -268,7 +269,8 @@ func (d *Destination) Selects(m *message.Message) bool {
 		own := m.Clone()
 		own.Destination = c.To
 		isKept := topic.recovery != nil || recovery.Marked(own)
-		return isKept || topic.DurableWants(own) || topic.hasSubscriberFor(own)
+		isForDurable := topic.DurableWants(own) && topic.mayHaveDurableFor(own)
+		return isKept || isForDurable || topic.hasSubscriberFor(own)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/admin"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
@@ -39,6 +40,27 @@ func (s *Script) pauseQueue(l line) error {
 			if err != nil {
 				s.printf("%v", err)
 			}
+		})
+	})
+	return nil
+}
+
+// transfer moves a queue's messages to another destination, as hopwire move does.
+func (s *Script) transfer(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	request := admin.Request{Action: admin.Move, Queue: destination(l.word(1)),
+		To: destination(l.word(2))}
+	core := n.Core()
+	n.Operate(func() {
+		core.Apply(request, func(r admin.Result, err error) {
+			if err != nil {
+				s.printf("refused: %v", err)
+				return
+			}
+			s.printf("moved %d, left %d that nobody selects", r.Done, r.Rejected)
 		})
 	})
 	return nil

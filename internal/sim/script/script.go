@@ -105,6 +105,7 @@ var verbs = map[string]func(*Script, line) error{
 	"tailed":          (*Script).tailed,
 	"temps":           (*Script).temps,
 	"trace":           (*Script).trace,
+	"transfer":        (*Script).transfer,
 	"unique":          (*Script).unique,
 	"unlink":          (*Script).unlink,
 	"unlock":          (*Script).unlock,
