@@ -88,6 +88,17 @@ func TestARepeatedImportBringsAJobOnceEvenAfterItHasFired(t *testing.T) {
 	}
 }
 
+func TestAMovedJobKeepsItsRepeatsAboveTheLimitOfItsNewBroker(t *testing.T) {
+	reply := leaverWithJob(t, delayKey, 5000, periodKey, 1000, repeatKey, 2).exportRecords()[0]
+	h := startBroker(t, nil, withScheduler(func(o *Options) { o.Scheduler.MaxRepeat = 1 }))
+	if e := h.connect("i", "i", "i", nil).importJob(reply); e != nil {
+		t.Fatal(e)
+	}
+	w := h.watch("c", queueNamed("Q"))
+	h.advance(time.Minute)
+	w.want("1@5 1@6 1@7")
+}
+
 // Both brokers give their first job the same number.
 func TestAMovedJobAndALocalJobWithOneNumberAreRemovedByTheirOwnIDs(t *testing.T) {
 	reply := leaverWithJob(t, delayKey, 5000).exportRecords()[0]

@@ -159,6 +159,8 @@ func (s *Scheduler) decodeImport(request *message.Message,
 	if !hasNumber || !isPlain || job.Due < 0 || job.Fired < 0 || job.Subscription != 0 {
 		return job, key, formatError("%s has an invalid job", importJob)
 	}
+	// maxSchedulerRepeatAllowed does not apply. The job's first broker has confirmed it, and a refusal
+	// would leave it on a broker that is about to be removed.
 	if job.Kind != store.JobRedelivery {
 		_, err = parseSchedule(job.Message)
 	}
