@@ -74,7 +74,7 @@ func TestHandOverMovesScheduledMessagesAndRetriesWithTheirIDsAndTimes(t *testing
 	t.Parallel()
 	all, _ := broker.StartTriangle(t, broker.Options{Persistent: true, Attributes: schedulerSupport,
 		Plugins: retriesNextMonth})
-	heir, other, leaver := all[0], all[1], all[2]
+	peer, other, leaver := all[0], all[1], all[2]
 	d := jms.Start(t, jms.V5)
 	nextMonth := schedule("DELAY", "long:2600000000")
 
@@ -104,17 +104,17 @@ func TestHandOverMovesScheduledMessagesAndRetriesWithTheirIDsAndTimes(t *testing
 	want := slices.DeleteFunc(slices.Delete(before, i, i+1),
 		func(j operate.Job) bool { return j.Destination == "topic://sales" })
 
-	out, err := handOver(t, leaver, heir)
+	out, err := handOver(t, leaver, peer)
 	if err != nil || !strings.Contains(out, "it handed over 121 scheduled messages") {
 		t.Fatalf("hopwire hand-over: %v\n%s", err, out)
 	}
-	heir.Kill9()
-	heir.Restart()
-	if got := jobsOn(t, heir); !slices.Equal(got, want) {
+	peer.Kill9()
+	peer.Restart()
+	if got := jobsOn(t, peer); !slices.Equal(got, want) {
 		t.Fatalf("the jobs after the hand-over:\n%v\nwant:\n%v", got, want)
 	}
 	cancel(want[0])
-	awaitJobs(t, heir, len(want)-1)
+	awaitJobs(t, peer, len(want)-1)
 
 	// The retry of the durable subscription has followed that subscription.
 	subscriber := awaitLedger(t, d, other).Session(jms.Auto).Consumer(
@@ -126,16 +126,16 @@ func TestHandOverMovesScheduledMessagesAndRetriesWithTheirIDsAndTimes(t *testing
 
 func TestHandOverKeepsScheduledMessagesThatThePeerWouldDeliverAtOnce(t *testing.T) {
 	t.Parallel()
-	heir := broker.Start(t, broker.Hopwire, broker.Options{Name: "heir", Persistent: true})
+	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true})
 	leaver := broker.Start(t, broker.Hopwire, broker.Options{Name: "leaver", Persistent: true,
 		Attributes: schedulerSupport,
-		Connectors: []broker.Connector{{Name: "up", URI: broker.Static(heir)}}})
+		Connectors: []broker.Connector{{Name: "up", URI: broker.Static(peer)}}})
 	d := jms.Start(t, jms.V5)
 	d.Connect(leaver.URL()).Session(jms.Auto).Send(jms.SendOptions{Dest: "queue://reminders",
 		Props: schedule("DELAY", "long:2600000000")})
 	leaver.Stop()
-	out, err := handOver(t, leaver, heir, "--wait=3s")
-	if want := "heir cannot take scheduled messages"; err == nil || !strings.Contains(out, want) {
+	out, err := handOver(t, leaver, peer, "--wait=3s")
+	if want := "peer cannot take scheduled messages"; err == nil || !strings.Contains(out, want) {
 		t.Fatalf("hopwire hand-over: %v, want an error and %q\n%s", err, want, out)
 	}
 	leaver.Restart()

@@ -35,7 +35,8 @@ func TestTheMessagesOfAQueueAreReadAndChangedOnAllBrokers(t *testing.T) {
 		for _, m := range page.Items {
 			got += m.Broker + m.Body.Text[1:] + " "
 		}
-		if got += fmt.Sprint(page.More); got != want || page.Total != 12 {
+		got += fmt.Sprint(page.More)
+		if got != want || page.Total != 12 {
 			t.Errorf("%s: %s of %d, want %s", query, got, page.Total, want)
 		}
 	}

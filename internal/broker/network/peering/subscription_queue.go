@@ -54,7 +54,8 @@ func (n *subscription) Claim(e *queue.Entry) bool {
 // a wildcard now that the shared window has capacity again.
 func (n *subscription) Unclaim(e *queue.Entry) {
 	n.uncountClaim(e.Message.Destination)
-	if n.inFlight--; len(n.cursors) > 1 && n.inFlight == n.window()-1 {
+	n.inFlight--
+	if len(n.cursors) > 1 && n.inFlight == n.window()-1 {
 		n.p.rt.Soon(n.resume)
 	}
 }
