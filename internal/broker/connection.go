@@ -140,14 +140,6 @@ func (c *Connection) OnlyCounts(a *message.MessageAck) bool {
 		!c.transactions.CountsCommands() && c.consumers.OnlyCounts(a)
 }
 
-// RejectUndeliverable is Handle for the PoisonAck of a message m that the front cannot send to its
-// client. Unlike a client's own rejection, it also dead-letters a non-durable subscriber's message.
-func (c *Connection) RejectUndeliverable(a *message.MessageAck, m *message.Message) {
-	if c.conn.Closed || !c.consumers.DeadLetterUndeliverable(a, m) {
-		c.Handle(a)
-	}
-}
-
 // AdmitsLargeFrame reports whether a large message may be read from the connection now.
 func (c *Connection) AdmitsLargeFrame() bool { return c.sender.AdmitsLargeFrame() }
 

@@ -74,23 +74,10 @@ func (s *Set) acknowledge(a *message.MessageAck) error {
 		if tx := s.transaction(a.Transaction); tx != nil {
 			tx.NoteTopicAck()
 		}
-		c.ackTopic(a, false)
+		c.ackTopic(a)
 		return nil
 	}
 	return c.ackWindow(a)
-}
-
-// DeadLetterUndeliverable executes a non-durable subscription's PoisonAck for a message m that the
-// client was never given. Such a subscription keeps no delivered messages, so it needs m to make a
-// dead letter. For any other consumer it does nothing, and reports false.
-func (s *Set) DeadLetterUndeliverable(a *message.MessageAck, m *message.Message) bool {
-	c, topic := s.byID[a.Consumer], s.m.dests.Find(a.Destination)
-	if c == nil || topic == nil || !c.onlyCounts(a) {
-		return false
-	}
-	c.slow.lastAck = s.m.rt.Tick
-	c.ackTopic(a, topic.DeadLetterPublished(m, poisonCause(a)))
-	return true
 }
 
 // OnlyCounts reports whether the message ids of an acknowledgement are ignored.

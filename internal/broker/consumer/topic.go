@@ -168,9 +168,8 @@ func (c *Consumer) shedAdvisories() {
 		Dest: c.info.Destination, Text: "advisories that " + c.Label() + " does not acknowledge"})
 }
 
-// ackTopic executes an acknowledgement of topic messages, which are only counted. isDeadLetter says
-// that the message of a PoisonAck has been dead-lettered, and so is not dropped.
-func (c *Consumer) ackTopic(a *message.MessageAck, isDeadLetter bool) {
+// ackTopic executes an acknowledgement of topic messages, which are only counted.
+func (c *Consumer) ackTopic(a *message.MessageAck) {
 	n := c.countTopicAck(a)
 	if n == 0 {
 		c.drainBacklog()
@@ -187,7 +186,7 @@ func (c *Consumer) ackTopic(a *message.MessageAck, isDeadLetter bool) {
 			d.CountDeparture(traffic.Exit{How: traffic.Consumed}, n)
 		}
 	}
-	if a.Type == message.PoisonAck && !isDeadLetter {
+	if a.Type == message.PoisonAck {
 		c.dropPoisoned(a.Destination, a, n)
 	}
 	c.drainBacklog()

@@ -152,28 +152,11 @@ func (r *Registry) ExpireItem(it BacklogItem, cause string) {
 	}
 	r.rt.Counts.Expired++
 	d.Counts.Expired++
-	d.deadLetterOnce(h, l)
-}
-
-// DeadLetterPublished dead-letters a topic's message that a non-durable subscriber cannot receive.
-// It reports false, and does nothing, if no dead letter queue would keep the message.
-func (d *Destination) DeadLetterPublished(m *message.Message, cause string) bool {
-	l := DeadLetter{From: d, Message: m, Cause: cause}
-	h := d.r.DeadLetterHandler(l)
-	if h != nil {
-		d.deadLetterOnce(h, l)
-	}
-	return h != nil
-}
-
-// deadLetterOnce gives a topic's message to a handler, unless the message has already become a dead
-// letter for another non-durable subscriber.
-func (d *Destination) deadLetterOnce(h DeadLetterHandler, l DeadLetter) {
 	if d.deadLetter == nil {
 		d.deadLetter = audit.NewProducers(d.Policy.MaxProducersToAudit, d.Policy.MaxAuditDepth)
 	}
-	if seen, _ := d.deadLetter.Seen(l.Message.ID, false); !seen {
+	if seen, _ := d.deadLetter.Seen(it.Message.ID, false); !seen {
 		// The caller may be a commit, which must not have to wait for space because of this write.
-		d.r.journal.Separately(func() { h.Take(l) })
+		r.journal.Separately(func() { h.Take(l) })
 	}
 }

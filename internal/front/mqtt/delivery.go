@@ -165,8 +165,10 @@ func (c *connection) drop(f *delivery) bool {
 	case m.Expiration != 0 && m.Expired(c.client.Loop().Wall()):
 		ack = new(f.Receipt()).Ack(message.ExpiredAck)
 	case c.mayExceedLimit(m) && f.size() > c.peer.packetLimit:
-		c.rejectOversized(f)
-		return true
+		ack = new(f.Receipt()).Ack(message.PoisonAck)
+		ack.PoisonCause = &message.Throwable{Class: "java.io.IOException", Message: fmt.Sprintf(
+			"it exceeds the maximum packet size of MQTT client %s, %d bytes", c.clientID,
+			c.peer.packetLimit)}
 	case f.options.Durable != "" && !f.isRetained && c.state.Repeats(f.options.Filter, &m.ID, f.From):
 		ack = new(f.Receipt()).Ack(message.IndividualAck)
 	default:
@@ -174,19 +176,6 @@ func (c *connection) drop(f *delivery) bool {
 	}
 	c.client.Execute(ack, nil)
 	return true
-}
-
-// rejectOversized makes a dead letter of a message that exceeds the client's maximum packet size.
-func (c *connection) rejectOversized(f *delivery) {
-	m, ack := f.Message, new(f.Receipt()).Ack(message.PoisonAck)
-	ack.PoisonCause = &message.Throwable{Class: "java.io.IOException", Message: fmt.Sprintf(
-		"it exceeds the maximum packet size of MQTT client %s, %d bytes", c.clientID,
-		c.peer.packetLimit)}
-	if isRetained(m) { // the topic still has the message, so a SUBSCRIBE need not copy it
-		c.client.Execute(ack, nil)
-		return
-	}
-	c.client.Defer(func() { c.client.Core.RejectUndeliverable(ack, m) })
 }
 
 // isRetained reports whether a delivery is of a retained message, which each SUBSCRIBE gets again.

@@ -712,32 +712,6 @@ func TestNoLocalAliasesAndTheClientsPacketLimit(t *testing.T) {
 	}
 }
 
-func TestAMessageTooLargeForCleanSessionsBecomesOneDeadLetter(t *testing.T) {
-	b := start(t, "", "")
-	limit := "\x27" + raw.Long(100)
-	atMostOnce := b.open(raw.Login{Version: 5, ID: "a", Properties: limit})
-	atMostOnce.Subscribe("t/+", 0)
-	atLeastOnce := b.open(raw.Login{Version: 5, ID: "b", Properties: limit})
-	atLeastOnce.Subscribe("t/+", 1)
-	publisher := b.open(raw.Login{Version: 5})
-	topics := []string{"t/first", "t/second"}
-	for _, topic := range topics {
-		publisher.Publish(raw.QoS1, topic, strings.Repeat("x", 100))
-	}
-	publisher.Publish(raw.QoS1, "t/small", "a")
-	atMostOnce.Expect(atMostOnce.Message(raw.QoS0, 0, "t/small", "a"))
-	atLeastOnce.Expect(atLeastOnce.Message(raw.QoS1, 1, "t/small", "a"))
-	publisher.Publish(raw.QoS1, "t/last", strings.Repeat("x", 100))
-
-	next := b.jms().consume(client.Queue("ActiveMQ.DLQ"))
-	for _, topic := range append(topics, "t/last") {
-		want := strings.ReplaceAll(topic, "/", ".")
-		if got := next().OriginalDestination(); got == nil || *got != *client.Topic(want) {
-			t.Errorf("the dead letter is from %v, want %s", got, want)
-		}
-	}
-}
-
 func TestABurstBeyondTheReceiveMaximumCompletesAndAStopIsAnnounced(t *testing.T) {
 	b := start(t, "", "")
 	c := b.open(raw.Login{Version: 5})
