@@ -155,23 +155,6 @@ func (s *memberSet) Represents(id message.ConsumerID) bool {
 	return s.Member(id) != nil || s.behind[id] > 0
 }
 
-// RepresentsWithin reports whether one of some consumers is a member, or is represented by a
-// member, whose path has at most that many brokers.
-func (s *memberSet) RepresentsWithin(ids []message.ConsumerID, brokers int) bool {
-	isListed := func(id message.ConsumerID) bool { return slices.Contains(ids, id) }
-	for _, id := range ids { // a parallel link has the same members, and needs no search
-		if m := s.Member(id); m != nil && len(m.Path) <= brokers {
-			return true
-		}
-	}
-	for i := range s.Members {
-		if m := &s.Members[i]; len(m.Path) <= brokers && slices.ContainsFunc(m.Origins, isListed) {
-			return true
-		}
-	}
-	return false
-}
-
 // ShortestPath returns the shortest path of any member, the oldest among equals. There must be a
 // member.
 func (s *memberSet) ShortestPath() []message.BrokerID {

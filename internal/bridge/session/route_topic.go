@@ -155,17 +155,9 @@ func (d *demandSub) Targets(m *message.Message, arrived time.Duration) (to []mes
 func (d *demandSub) setTargets(m *message.Message) {
 	switch {
 	case d.usesTargets(), d.Durable && d.session.hello.HopwireLevel > 0:
-	case d.isShortcut(m): // without its marker, the peer could deliver the message again
 	case d.Far():
 		network.SetTargets(m, d.path[:1:1])
 	default:
 		network.SetTargets(m, nil)
 	}
-}
-
-// isShortcut reports whether an outgoing message has a network.Shortcut marker for a Hopwire peer.
-// A marker on the first hop can only have come from a client, and does not count.
-func (d *demandSub) isShortcut(m *message.Message) bool {
-	return len(m.BrokerPath) > 1 && d.Dest.IsTopic() && d.session.hello.HopwireLevel > 0 &&
-		network.ShortcutOf(m) != 0
 }

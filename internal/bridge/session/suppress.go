@@ -31,7 +31,7 @@ func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 		priority++
 	}
 	for i := range d.Members {
-		if !g.served(d, &d.Members[i], priority) {
+		if !g.served(d, d.Members[i].Origins, priority) {
 			return false
 		}
 	}
@@ -47,44 +47,18 @@ func (g *Group) rivals(d *demandSub) []*Session {
 	return g.byDemand[d.Dest]
 }
 
-// served reports whether a subscription with at least the given priority serves a member of d.
-func (g *Group) served(d *demandSub, m *demand.Member, priority int8) bool {
+func (g *Group) served(d *demandSub, origins []message.ConsumerID, priority int8) bool {
 	for _, s := range g.rivals(d) {
 		for _, x := range s.table.OfDestination(d.Dest) {
 			if x == d || x.State != demand.Active || x.priority < priority || !x.mayReplace(d) {
 				continue
 			}
-			if !slices.ContainsFunc(m.Origins, x.Represents) {
-				continue
-			}
-			if !d.keepsShortestPath() || x.RepresentsWithin(m.Origins, len(m.Path)) {
+			if slices.ContainsFunc(origins, x.Represents) {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-// keepsShortestPath reports whether d leads to a topic's non-durable subscribers, and must not give
-// way to a longer path. A detour could use up a message's TTL before it reaches those subscribers.
-// If both paths stay in use, a Hopwire broker drops the second copy. ActiveMQ might deliver it.
-func (d *demandSub) keepsShortestPath() bool {
-	s := d.session
-	return d.Dest.IsTopic() && !d.Durable && !s.table.Routed && s.hello.HopwireLevel > 0
-}
-
-// isShorterThan reports whether d should take the place of x because its path is shorter.
-func (d *demandSub) isShorterThan(x *demandSub) bool {
-	if len(d.path) >= len(x.path) {
-		return false
-	}
-	if d.Dest.IsQueue() {
-		return true
-	}
-	// A lower TTL could stop messages that the longer path carries.
-	ttl, otherTTL := d.session.opts.MessageTTL, x.session.opts.MessageTTL
-	hasLowerTTL := ttl > -1 && (otherTTL < 0 || ttl < otherTTL)
-	return d.keepsShortestPath() && !x.Durable && !hasLowerTTL
 }
 
 // mayReplace reports whether d can make x a duplicate. For a broker beyond the peer, the route has
@@ -106,7 +80,7 @@ func (g *Group) suppressDuplicates(d *demandSub) {
 	}
 	for _, s := range g.rivals(d) {
 		for _, x := range slices.Clone(s.table.OfDestination(d.Dest)) {
-			shorter := d.isShorterThan(x)
+			shorter := d.Dest.IsQueue() && len(d.path) < len(x.path)
 			preferred := x.priority < d.priority && len(d.path) <= len(x.path)
 			if x.State == demand.Active && (shorter || preferred) && g.isDuplicate(x, x.priority, !shorter) {
 				s.beginClose(x, demand.Yielding)

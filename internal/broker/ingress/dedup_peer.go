@@ -39,7 +39,6 @@ func (in *Ingress) checkPeerDuplicate(d *dest.Destination, s *Send) outcome {
 		}
 		return proceed
 	}
-	in.peering.RouteDuplicate(d, s) // first, because the offer changes which subscribers count as new
 	if !in.offerToNewSubscribers(d, s) {
 		s.CountDuplicate(d)
 		in.deadLetterDuplicate(d, s.Message)
@@ -47,6 +46,7 @@ func (in *Ingress) checkPeerDuplicate(d *dest.Destination, s *Send) outcome {
 	if d.IsPlainQueue() && !s.Peer.Hopwire {
 		in.stateOf(d).lastResend = in.rt.Mono()
 	}
+	in.peering.RouteDuplicate(d, s)
 	if state == audit.Durable && in.recordCoversCopies(d, s) {
 		s.Answer(nil)
 	} else {

@@ -314,9 +314,6 @@ func (s *Send) Dest() *dest.Destination {
 // FindDest is like Dest, but returns nil if the destination does not exist.
 func (s *Send) FindDest() *dest.Destination { return s.in.dests.Find(dest.First(s.Name)) }
 
-// IsForScheduler reports whether the message goes to the scheduler instead of its destination.
-func (s *Send) IsForScheduler() bool { return s.purpose != Now }
-
 // ResponseRequired reports whether the sender waits for a response.
 func (s *Send) ResponseRequired() bool { return s.header.ResponseRequired }
 

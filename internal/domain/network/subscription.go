@@ -40,8 +40,6 @@ type Subscription struct {
 	// OneHop marks the advisory subscription of a Hopwire peer whose consumerTTL is 1. That peer acts
 	// only on this broker's own consumers.
 	OneHop bool
-	// MessageTTL is the connector's messageTTL, or -1 if there is no limit.
-	MessageTTL int32
 	// ForwardAhead delivers persistent messages before they are on disk.
 	ForwardAhead bool
 	// Renewed means that the subscription replaces one for the same consumers, which have therefore
