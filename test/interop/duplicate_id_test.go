@@ -268,3 +268,32 @@ func TestABrokerLeavesItsIDsWhenItStopsOrHandsOver(t *testing.T) {
 	putWithID(sender, "queue://Q", "w", "b")
 	expectIDs(t, worker, "x via c", "y via a", "z via a", "w via b")
 }
+
+// While a crashed broker is down, its neighbours set the redelivered flag on every new message with
+// an id. A Java client with maximumRedeliveries=0 rejects such a message unseen, unless its check
+// is off. The redeliveryPlugin brings a rejected message back.
+func TestAClientWithoutRetriesReceivesNewIDsWhileACrashedBrokerIsDown(t *testing.T) {
+	t.Parallel()
+	all, _ := broker.StartTriangle(t, broker.Options{Persistent: true, Policy: windowPolicy,
+		Attributes: schedulerSupport, Plugins: redeliveryPlugin})
+	a, b, c := all[0], all[1], all[2]
+	c.Kill9()
+	d := jms.Start(t, jms.V5)
+	sender := d.Connect(b.URL())
+	consumerOfOneMessage := func(queue, options string) *jms.Consumer {
+		putWithID(sender, queue, queue, "b")
+		return d.Connect(a.URL() + "?jms.redeliveryPolicy.maximumRedeliveries=0" + options).
+			Session(jms.Transacted).Consumer(jms.ConsumerOptions{Dest: queue})
+	}
+
+	expectIDs(t, consumerOfOneMessage("queue://retried.a", ""), "queue://retried.a via b")
+
+	const noCheck = "&jms.redeliveryPolicy.preDispatchCheck=false"
+	m := consumerOfOneMessage("queue://unchecked", noCheck).Wait(1, wait.Timeout)[0]
+	if !m.Redelivered {
+		t.Error("a message that may be a repeat lacks the redelivered flag")
+	}
+
+	consumerOfOneMessage("queue://rejected", "")
+	expectIDs(t, d.Connect(a.URL()).Consumer("queue://ActiveMQ.DLQ"), "queue://rejected via b")
+}
