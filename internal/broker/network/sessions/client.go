@@ -7,7 +7,7 @@ import (
 
 // client is the part of a session that depends on the protocol of its client. It is a [Device] for
 // MQTT, and a subscriber for the other protocols. Both embed the session, and call it for each step
-// that they begin themselves. The session calls them back only through this interface.
+// that they begin themselves. The session calls them back through this interface.
 type client interface {
 	// label names the session in the log.
 	label() string

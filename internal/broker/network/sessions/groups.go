@@ -55,7 +55,8 @@ func (t *table) joinGroup(sub *Subscription) {
 func (t *table) leaveGroup(sub *Subscription) {
 	defer t.GroupChanged.Notify(sub.Durable)
 	g, narrowed := t.groups[sub.Durable], false
-	if g.members--; g.members == 0 {
+	g.members--
+	if g.members == 0 {
 		delete(t.groups, sub.Durable)
 		return
 	}
