@@ -85,6 +85,8 @@ type Journal struct {
 	freeGroups pool[Group]
 	freeOps    pool[op]
 	spare      batch // empty; keeps its slices for reuse
+	// smallBatches counts the consecutive batches that used little of the pools; see shrinkPools.
+	smallBatches int
 }
 
 // New creates a journal. The runtime's sequence must already have been restored.

@@ -1,0 +1,78 @@
+package journal
+
+import (
+	"testing"
+
+	"hopwire/internal/store"
+)
+
+// Each batch has one large write, such as a commit, at another place among many small ones.
+func TestPooledGroupsDoNotAllGrowToTheLargestWrite(t *testing.T) {
+	const groups, largeOps = 200, 500
+	var j Journal
+	for large := range 5 * groups {
+		for i := range groups {
+			ops := 1
+			if i == large%groups {
+				ops = largeOps
+			}
+			opened := j.Begin()
+			for range ops {
+				j.change(nil, nil, &store.Op{Kind: store.PutMessage}, 0)
+			}
+			j.End(opened)
+		}
+		written := j.next
+		j.next = j.newBatch()
+		j.recycle(&written)
+	}
+	room := 0
+	for _, g := range j.freeGroups.free {
+		room += cap(g.ops)
+	}
+	if want := groups*smallGroupOps + 2*largeOps; room > want {
+		t.Errorf("the pooled groups have room for %d ops, want at most %d", room, want)
+	}
+}
+
+// writeBatch lets a batch of single sends pass through the pools.
+func writeBatch(j *Journal, sends int) {
+	for range sends {
+		j.change(nil, nil, &store.Op{Kind: store.PutMessage}, 0)
+	}
+	written := j.next
+	j.next = j.newBatch()
+	j.recycle(&written)
+}
+
+func TestThePoolsKeepTheMemoryOfABurstOnlyWhileBurstsRecur(t *testing.T) {
+	const burst = 20_000
+	var j Journal
+	for range 3 {
+		writeBatch(&j, burst)
+		for range shrinkAfterBatches - 1 {
+			writeBatch(&j, 10)
+		}
+		if pooled := len(j.freeOps.free); pooled < burst {
+			t.Fatalf("%d ops are pooled between two bursts, want at least %d", pooled, burst)
+		}
+	}
+	writeBatch(&j, 10)
+	writeBatch(&j, 10)
+	ops, groups := len(j.freeOps.free), len(j.freeGroups.free)
+	if ops != poolBlock || groups != poolBlock {
+		t.Errorf("%d ops and %d groups are pooled after the last burst, want %d", ops, groups, poolBlock)
+	}
+}
+
+func TestASteadyLoadKeepsItsPools(t *testing.T) {
+	for _, sends := range []int{1, 2 * smallPoolOps} {
+		var j Journal
+		for n := range 2 * shrinkAfterBatches {
+			writeBatch(&j, sends)
+			if pooled := len(j.freeOps.free); pooled < sends {
+				t.Fatalf("%d ops are pooled after batch %d, want at least %d", pooled, n, sends)
+			}
+		}
+	}
+}
