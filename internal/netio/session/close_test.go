@@ -94,6 +94,22 @@ func TestAFinishedSessionWaitsForItsPeerOnlySoLong(t *testing.T) {
 	}
 }
 
+// A running timer would keep the session in memory. With a connection for each send, thousands of
+// sessions end within closeTimeout.
+func TestASessionThatHasEndedLeavesNoCloseTimerRunning(t *testing.T) {
+	finishing(t, func(b *fixture, f *far) {
+		f.listen()
+		synctest.Wait()
+		b.far.Close()
+		synctest.Wait()
+		for name, timer := range b.s.CloseTimers() {
+			if timer.Stop() {
+				t.Errorf("the timer of %s was still running", name)
+			}
+		}
+	})
+}
+
 func TestACloseAfterAFinishEndsAtOnce(t *testing.T) {
 	finishing(t, func(b *fixture, f *far) {
 		f.listen()

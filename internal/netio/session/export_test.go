@@ -3,6 +3,7 @@ package session
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 	"unsafe"
 
 	"hopwire/internal/domain/message"
@@ -53,6 +54,12 @@ func TestTheEstimatesCoverTheSizeOfItems(t *testing.T) {
 func (s *Session) Finished() bool { return s.finished }
 
 func (s *Session) CloseOverdue() { s.closeOverdue() }
+
+func (s *Session) CloseTimers() map[string]*time.Timer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return map[string]*time.Timer{"closeTimeout": s.closeTimer, "closeLinger": s.lingerTimer}
+}
 
 // AwaitsBatch reports whether the reader has used up its batches.
 func (s *Session) AwaitsBatch() bool { return len(s.free) == 0 && !s.conn.Listening() }

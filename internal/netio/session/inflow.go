@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"time"
 
 	"hopwire/internal/domain/message"
 )
@@ -68,7 +67,7 @@ func (s *Session) closeOverdue() {
 		if s.closed {
 			s.closeConn()
 		} else {
-			time.AfterFunc(closeTimeout, s.closeOverdue)
+			s.startCloseTimer(&s.closeTimer, closeTimeout, s.closeOverdue)
 		}
 	})
 	if !posted {

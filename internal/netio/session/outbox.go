@@ -287,7 +287,17 @@ func (s *Session) Finish() {
 		s.cfg.Hub.addClosing(1)
 	}
 	s.mu.Unlock()
-	time.AfterFunc(closeTimeout, s.closeOverdue)
+	s.startCloseTimer(&s.closeTimer, closeTimeout, s.closeOverdue)
+}
+
+// startCloseTimer starts one of the timers that close the connection, unless the session has ended.
+// stopWriter stops these timers, because a running timer keeps the session and its buffers alive.
+func (s *Session) startCloseTimer(timer **time.Timer, d time.Duration, f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.writerDone {
+		*timer = time.AfterFunc(d, f)
+	}
 }
 
 // Close ends the session: the queued output is still sent, within 5 s, but nothing more is
@@ -336,7 +346,7 @@ func (o output) Ended(err error) {
 	case !errors.Is(err, errFlushed):
 		s.fail(err) // a peer that only fails to read could send for ever
 	case s.conn.CloseWrite() || s.conn.CloseRead(): // after a reset, only the input is left
-		time.AfterFunc(closeLinger, s.closeConn)
+		s.startCloseTimer(&s.lingerTimer, closeLinger, s.closeConn)
 	default:
 		s.closeConn()
 	}
@@ -351,8 +361,10 @@ func (s *Session) stopWriter() {
 	s.cfg.Hub.loop.Post(s.endMarks)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.heartbeat != nil {
-		s.heartbeat.Stop()
+	for _, timer := range []*time.Timer{s.heartbeat, s.closeTimer, s.lingerTimer} {
+		if timer != nil {
+			timer.Stop()
+		}
 	}
 	s.writerDone = true
 	if s.awaited {

@@ -102,6 +102,8 @@ type Session struct {
 	writerDone   bool
 	keepAliveDue bool
 	heartbeat    *time.Timer // see Watch
+	closeTimer   *time.Timer // see closeTimeout
+	lingerTimer  *time.Timer // see closeLinger
 	cause        error       // the first reason for the end
 
 	// Owned by the writer, or by the loop while it writes; transport.Writer serializes the two:
