@@ -52,6 +52,7 @@ func (j *Journal) recycle(b *batch) {
 			o.dest, o.entry, o.logged, o.redelivery = nil, nil, nil, nil
 			j.freeOps.put(o)
 		}
+		clear(g.ops) // or ops and groups would keep each other alive after shrinkPools
 		// If each group kept the room of its largest use, all would be large in time.
 		isOversized := cap(g.ops) > max(smallGroupOps, 4*len(g.ops))
 		if isOversized || cap(g.ops) > maxPooledGroupOps {

@@ -1,7 +1,11 @@
 package journal
 
 import (
+	"math/rand/v2"
+	"reflect"
+	"runtime"
 	"testing"
+	"weak"
 
 	"hopwire/internal/store"
 )
@@ -63,6 +67,47 @@ func TestThePoolsKeepTheMemoryOfABurstOnlyWhileBurstsRecur(t *testing.T) {
 	if ops != poolBlock || groups != poolBlock {
 		t.Errorf("%d ops and %d groups are pooled after the last burst, want %d", ops, groups, poolBlock)
 	}
+}
+
+// Under load, some ops and groups are in use when the pools are freed, and enter the new pools.
+func TestChangesInProgressDoNotKeepTheMemoryOfABurst(t *testing.T) {
+	var j Journal
+	var burst []weak.Pointer[op]
+	collect := func(groups, opsEach int) {
+		for range groups {
+			opened := j.Begin()
+			for range opsEach {
+				burst = append(burst, weak.Make(j.change(nil, nil, &store.Op{Kind: store.PutMessage}, 0)))
+			}
+			j.End(opened)
+		}
+	}
+	collect(4000, 5)
+	writeBatch(&j, 0)
+	// In time, the ops of one block belong to groups of many blocks.
+	free := j.freeOps.free
+	rand.New(rand.NewPCG(1, 2)).Shuffle(len(free), reflect.Swapper(free))
+	collect(4000, 5)
+	j.encode(&j.next)
+	writeBatch(&j, 0)
+	for range shrinkAfterBatches {
+		j.change(nil, nil, &store.Op{Kind: store.PutMessage}, 0)
+		written := j.next
+		j.next = j.newBatch()
+		j.change(nil, nil, &store.Op{Kind: store.PutMessage}, 0)
+		j.recycle(&written)
+	}
+	runtime.GC()
+	kept := 0
+	for _, o := range burst {
+		if o.Value() != nil {
+			kept++
+		}
+	}
+	if kept > smallPoolOps || cap(j.ops) > 0 {
+		t.Errorf("%d ops of the burst are in memory, and a list for %d", kept, cap(j.ops))
+	}
+	runtime.KeepAlive(&j)
 }
 
 func TestASteadyLoadKeepsItsPools(t *testing.T) {
