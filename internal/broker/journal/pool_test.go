@@ -65,7 +65,7 @@ func TestThePoolsKeepTheMemoryOfABurstOnlyWhileBurstsRecur(t *testing.T) {
 	writeBatch(&j, 10)
 	ops, groups := len(j.freeOps.free), len(j.freeGroups.free)
 	if ops != poolBlock || groups != poolBlock {
-		t.Errorf("%d ops and %d groups are pooled after the last burst, want %d", ops, groups, poolBlock)
+		t.Errorf("%d ops and %d groups are pooled at the end, want %d", ops, groups, poolBlock)
 	}
 }
 
