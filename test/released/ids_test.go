@@ -12,8 +12,9 @@ import (
 	"hopwire/test/kit/must"
 )
 
-// idsSample names a store and a backup with the same ids; testdata/README.md lists their content.
-const idsSample = "format2-ids-0.6.0"
+// Each of idsSamples names a store and a backup with the same ids; testdata/README.md lists their
+// content.
+var idsSamples = []string{"format2-ids-0.6.0", "format2-ids-0.7.0"}
 
 // A record contains the time at which its id arrived, so these windows last for 50 years.
 const idPolicies = `<destinationPolicy><policyMap><policyEntries>
@@ -26,18 +27,46 @@ const idProperty = "_AMQ_DUPL_ID"
 
 func TestTheIDsInAReleasedStoreStillDropTheirRepeats(t *testing.T) {
 	t.Parallel()
-	checkIDs(t, unpack(t, idsSample))
+	for _, sample := range idsSamples {
+		t.Run(sample, func(t *testing.T) { checkIDs(t, unpack(t, sample)) })
+	}
 }
 
 func TestTheIDsInAReleasedBackupStillDropTheirRepeats(t *testing.T) {
 	t.Parallel()
+	for _, sample := range idsSamples {
+		t.Run(sample, func(t *testing.T) { checkIDs(t, restore(t, sample)) })
+	}
+}
+
+// Since 0.7.0, a second record contains a fingerprint of the message that had the id.
+func TestAStoredFingerprintStillRevealsAReusedID(t *testing.T) {
+	t.Parallel()
+	const sample = "format2-ids-0.7.0"
+	sources := map[string]string{"store": unpack(t, sample), "backup": restore(t, sample)}
+	for name, data := range sources {
+		t.Run(name, func(t *testing.T) {
+			b := startConfigured(t, "", data, "a", idPolicies, "reader")
+			producer := must.Get(b.session.Producer(b.ctx, client.Queue("orders")))(t)
+			for _, id := range []string{"consumed", "logged"} {
+				m := client.NewText("not " + id)
+				must.OK(t, m.SetProperty(idProperty, id))
+				must.OK(t, producer.Send(b.ctx, m))
+			}
+			b.expectQueue("ActiveMQ.DLQ", "not consumed", "not logged")
+		})
+	}
+}
+
+// restore returns a data directory in which the store of the broker "a" contains a sample's backup.
+func restore(t *testing.T, sample string) string {
 	data := t.TempDir()
-	content := must.Get(os.ReadFile(filepath.Join("testdata", idsSample+".backup")))(t)
+	content := must.Get(os.ReadFile(filepath.Join("testdata", sample+".backup")))(t)
 	to, err := disk.Open(t.Context(), disk.Options{Dir: filepath.Join(data, "a"), ReserveBytes: -1})
 	must.OK(t, err)
 	must.Get(backup.Restore(t.Context(), bytes.NewReader(content), to, backup.RestoreOptions{}))(t)
 	must.OK(t, to.Close())
-	checkIDs(t, data)
+	return data
 }
 
 func checkIDs(t *testing.T, data string) {
