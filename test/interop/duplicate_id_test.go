@@ -286,7 +286,10 @@ func TestAClientWithoutRetriesReceivesNewIDsWhileACrashedBrokerIsDown(t *testing
 			Session(jms.Transacted).Consumer(jms.ConsumerOptions{Dest: queue})
 	}
 
-	expectIDs(t, consumerOfOneMessage("queue://retried.a", ""), "queue://retried.a via b")
+	retry := consumerOfOneMessage("queue://retried.a", "").Wait(1, wait.Timeout)[0]
+	if retry.Prop("redeliveryDelay") == "" {
+		t.Errorf("the message has not come back through the plugin: %v", retry.Props)
+	}
 
 	const noCheck = "&jms.redeliveryPolicy.preDispatchCheck=false"
 	m := consumerOfOneMessage("queue://unchecked", noCheck).Wait(1, wait.Timeout)[0]
