@@ -253,12 +253,23 @@ func (a *applier) writeDedupLows(w *destWrite) {
 		a.value = binary.AppendUvarint(a.value[:0], p.low)
 		a.set(a.key, a.value)
 		if p.low-p.deletedBelow >= minTombstoneRange {
-			a.key = keys.Dedup(a.key[:0], w.id, peer, p.deletedBelow)
+			a.key = keys.Dedup(a.key[:0], w.id, peer, p.tombstoneStart())
 			a.stop = keys.Dedup(a.stop[:0], w.id, peer, p.low)
 			a.rangeDelete(a.key, a.stop)
 			p.deletedBelow = p.low
 		}
 	}
+}
+
+// tombstoneStart returns the number at which the next range tombstone begins. Usually that is the
+// end of the previous tombstone, because many overlapping tombstones slow down reads. But a long
+// series has separate tables for its tombstones (table_split.go), and pebble compacts those tables
+// only if they overlap. So one tombstone in every minLongSeries records covers all dropped records.
+func (p *peerDedup) tombstoneStart() uint64 {
+	if p.low/minLongSeries > p.deletedBelow/minLongSeries {
+		return 0
+	}
+	return p.deletedBelow
 }
 
 // dedupBounds returns the bounds of a peer's dedup records from number low on.

@@ -22,7 +22,8 @@ import (
 // because they are in blob files (blob.go).
 
 // minLongSeries is the number of records from which a series of dedup records has borders, however
-// few bytes it gets. Only the ids of a duplicateWindow are that many for long.
+// few bytes it gets. The ids of a duplicateWindow can be that many, and so can a peer's records for
+// a topic with durable subscriptions.
 const minLongSeries = 1 << 15
 
 // series identifies the dedup records of one destination and peer.

@@ -2,9 +2,13 @@ package disk
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
+	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // Otherwise each compaction would rewrite all the ids of a duplicateWindow.
@@ -25,6 +29,48 @@ func TestNoTableSpansALongSeriesOfRecords(t *testing.T) {
 				t.Errorf("%d records: split between %q and %q = %v, want %v", count, span[0], span[1],
 					isSplit, want)
 			}
+		}
+	}
+}
+
+// The range tombstones at the start of a long series get tables of their own. If those never
+// overlapped, pebble would leave them in level 0, and would keep the tables that they cover.
+func TestTheTablesOfALongSeriesDoNotPileUp(t *testing.T) {
+	need.NoRace(t)
+	need.Slow(t)
+	const peer, kept, recordsPerBatch = "b", 2 * minLongSeries, 4000
+	for _, dropAtOnce := range []uint64{recordsPerBatch, minLongSeries + 64} {
+		l := newBacklogs(t, 1, 1<<20)
+		var low, next uint64
+		for next < 6*kept {
+			b := l.batch(256, 1<<10)
+			for range recordsPerBatch {
+				next++
+				b.Ops = append(b.Ops,
+					store.Op{Kind: store.PutDedup, Dest: 1, Peer: peer, Dedup: store.DedupRecord{N: next}})
+			}
+			if next-low >= kept+dropAtOnce {
+				low += dropAtOnce
+				b.Ops = append(b.Ops,
+					store.Op{Kind: store.DropDedup, Dest: 1, Peer: peer, Dedup: store.DedupRecord{N: low}})
+			}
+			l.commit(b)
+		}
+		// The latest tombstones may still wait for their compaction.
+		longDropped := keys.Dedup(nil, 1, peer, low-2*kept)
+		left := 0
+		for _, table := range slices.Concat(must.Get(l.db.SSTables())(t)...) {
+			last := table.Largest.UserKey
+			if last[0] == keys.KindDedup && bytes.Compare(last, longDropped) < 0 {
+				left++
+			}
+		}
+		if left > 0 {
+			t.Errorf("drops of %d: %d tables have only records that were dropped long ago",
+				dropAtOnce, left)
+		}
+		if got := must.Get(l.Dedup(1))(t).Peers[0].List; uint64(len(got)) != next-low+1 {
+			t.Errorf("drops of %d: %d records are left, want %d", dropAtOnce, len(got), next-low+1)
 		}
 	}
 }
