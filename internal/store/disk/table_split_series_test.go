@@ -74,3 +74,22 @@ func TestTheTablesOfALongSeriesDoNotPileUp(t *testing.T) {
 		}
 	}
 }
+
+// Many overlapping tombstones would slow down reads.
+func TestTombstonesRarelyStartAtTheFirstKeyOfTheirSeries(t *testing.T) {
+	const lengths = 10
+	p := &peerDedup{low: minTombstoneRange, deletedBelow: minTombstoneRange}
+	fromTheStart := 0
+	for p.low < lengths*minLongSeries {
+		p.low += minTombstoneRange
+		if start := p.tombstoneStart(); start == 0 {
+			fromTheStart++
+		} else if start != p.deletedBelow {
+			t.Fatalf("a tombstone starts at %d, and the last one ended at %d", start, p.deletedBelow)
+		}
+		p.deletedBelow = p.low
+	}
+	if fromTheStart != lengths {
+		t.Errorf("%d tombstones start at the first key, want %d", fromTheStart, lengths)
+	}
+}
