@@ -90,8 +90,6 @@ var tables = []*quantity{
 	// Two queues of the load have message groups.
 	{name: "message groups", unit: megabytes, allocatedBy: "groups.(*order).groupOf",
 		bound: 2 * 4096 * 300, neverFull: true},
-	{name: "send rights", unit: megabytes, allocatedBy: "groups.(*order).addRight",
-		bound: 2 * 32768 * 80, neverFull: true},
 }
 
 var quantities = slices.Concat([]*quantity{liveHeap, otherHeap}, tables, []*quantity{disk, diskData,
