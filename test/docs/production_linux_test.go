@@ -39,6 +39,9 @@ func newOperator(t *testing.T, kind string) (o *operator, entered bool) {
 	_, entered = sandbox.Entered(t)
 	if !entered {
 		t.Parallel()
+		// The sandbox has no network, and the Go example runs in a workspace. Unlike a build of this
+		// module, a workspace reads the go.mod file of every indirect dependency.
+		runScript(t, "go mod graph >/dev/null")
 		sandbox.Repeat(t, "")
 		return nil, false
 	}
