@@ -27,7 +27,7 @@ type size struct {
 
 var (
 	full  = size{rounds: 40, shrink: 1, samples: 5}
-	short = size{rounds: 10, shrink: 10, samples: 3}
+	short = size{rounds: 20, shrink: 10, samples: 3}
 	tiny  = size{rounds: 2, shrink: 100, samples: 1}
 )
 

@@ -6,7 +6,7 @@
 // waits for all its messages, so a lost one fails the test.
 //
 // The last rounds of each half end with a sample of the brokers at rest. judge_test.go compares
-// their medians, and has each allowance with its reason.
+// the two halves, and has each allowance with its reason.
 //
 // # What would hide a leak
 //

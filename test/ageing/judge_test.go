@@ -39,6 +39,7 @@ var (
 	kilobytes    = unit{"%.1f kB", 1e3}
 	milliseconds = unit{"%.0f ms", 1e-3}
 	count        = unit{"%.0f", 1}
+	multiple     = unit{"%.2f times a new broker's", 1}
 )
 
 func (u unit) show(value float64) string { return fmt.Sprintf(u.format, value/u.size) }
@@ -57,6 +58,7 @@ var (
 	// The store leaves up to a write buffer of garbage in its tables.
 	diskData = &quantity{name: "disk without logs", unit: megabytes, fills: true, noise: writeBuffer}
 	// storedState is what the store has apart from the next two, so it shows a small leak on disk.
+	// A sample may include subscribers that have just moved, which a broker is about to forget.
 	storedState = &quantity{name: "stored state", unit: kilobytes}
 	// The bounds are those of the manual, for the destinations of this load.
 	storedDuplicates = &quantity{name: "stored duplicate-detection records", unit: count,
@@ -72,8 +74,8 @@ var (
 
 	// A start after a crash replays the log, which has between nothing and a write buffer.
 	restart = &quantity{name: "restart", unit: milliseconds, fills: true, noise: 0.25}
-	// The start after that has nothing to replay, so it shows a small growth.
-	restartCPU = &quantity{name: "CPU of a second restart", unit: milliseconds, fills: true}
+	// The starts after that have nothing to replay, so they show a small growth.
+	restartCPU = &quantity{name: "CPU of a second restart", unit: multiple, fills: true}
 )
 
 var storeBuffers = &quantity{name: "store's buffers", unit: megabytes,
@@ -160,15 +162,15 @@ func judge(samples []sample, z size) (all []verdict) {
 	return all
 }
 
-// typical returns the median of some samples. For CPU time it returns the lowest, because a
-// disturbance only ever adds to that.
+// typical returns the median of some samples. For storedState it returns the lowest, which a leak
+// raises too.
 func (q *quantity) typical(samples []sample) float64 {
 	var values []float64
 	for _, x := range samples {
 		values = append(values, x[q])
 	}
 	slices.Sort(values)
-	if q == restartCPU {
+	if q == storedState {
 		return values[0]
 	}
 	return values[len(values)/2]
@@ -188,6 +190,8 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 		{"more than a fifth", otherFiles, full, []float64{30, 30, 30, 37, 37, 37}, true},
 		{"one high sample at the end", otherFiles, full, []float64{30, 30, 30, 30, 30, 90}, false},
 		{"one high sample at half time", otherFiles, full, []float64{30, 30, 90, 60, 60, 60}, true},
+		{"state that is not yet forgotten", storedState, full, []float64{25, 25, 38, 26, 38, 42}, false},
+		{"state that stays", storedState, full, []float64{25, 25, 38, 31, 38, 42}, true},
 		{"from nothing", subscriptions, full, []float64{0, 0, 0, 1, 1, 1}, true},
 		{"within the noise", restart, full, []float64{0.1, 0.1, 0.1, 0.3, 0.3, 0.3}, false},
 		{"beyond the noise", restart, full, []float64{0.1, 0.1, 0.1, 0.4, 0.4, 0.4}, true},

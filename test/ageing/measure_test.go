@@ -17,6 +17,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/history"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/store"
@@ -226,7 +227,10 @@ func followsMaster(ctx context.Context, b *broker.Broker) bool {
 	return err == nil && g.Master != ""
 }
 
-// measureRestart kills and starts b twice, and adds the times to the node's latest sample.
+// cleanStarts is the number of starts with nothing to replay in each sample.
+const cleanStarts = 5
+
+// measureRestart kills and starts b several times, and adds the times to the node's latest sample.
 func (n *node) measureRestart(t *testing.T, b *broker.Broker,
 	isUp func(context.Context, *broker.Broker) bool) {
 	start := func() time.Duration {
@@ -239,8 +243,40 @@ func (n *node) measureRestart(t *testing.T, b *broker.Broker,
 	}
 	x := n.samples[len(n.samples)-1]
 	x[restart] = start().Seconds()
-	start()
-	x[restartCPU] = cpuOf(t, b.PID()).Seconds()
+	awaitIdle(t, b.PID()) // or each later start would begin the same compaction again
+	b.Kill9()
+	// A start reads the history, which fills for a day.
+	pattern := filepath.Join(b.Dir(), "data", "*", history.FileName)
+	for _, file := range must.Get(filepath.Glob(pattern))(t) {
+		must.OK(t, os.Remove(file))
+	}
+
+	// The speed of a virtual machine drifts by half within minutes, so a new broker starts in turn.
+	young := broker.New(t, n.Kind(), options("young"))
+	defer os.RemoveAll(young.Dir())
+	var agedCPU, youngCPU time.Duration
+	for range cleanStarts {
+		young.Launch()
+		young.AwaitGreeting()
+		youngCPU += cpuOf(t, young.PID())
+		young.Kill9()
+		start()
+		agedCPU += cpuOf(t, b.PID())
+	}
+	x[restartCPU] = agedCPU.Seconds() / youngCPU.Seconds()
+}
+
+// awaitIdle waits until a process uses less than a tenth of a core.
+func awaitIdle(t *testing.T, pid int) {
+	const interval = 200 * time.Millisecond
+	since, before := time.Now(), cpuOf(t, pid)
+	wait.For(t, wait.Timeout, "the end of a start's background work", func() (string, bool) {
+		elapsed, used := time.Since(since), cpuOf(t, pid)-before
+		if elapsed >= interval {
+			since, before = time.Now(), before+used
+		}
+		return fmt.Sprint(used, " of CPU in ", elapsed), elapsed >= interval && used < elapsed/10
+	})
 }
 
 // cpuOf returns the processor time of a process's threads.
