@@ -196,7 +196,7 @@ func (n *node) end(cause error) {
 // onDiskFailure ends the node after a read or a write has stopped one of its stores.
 func (n *node) onDiskFailure(err error) {
 	kind := progress.Writing
-	if _, isRead := errors.AsType[*integrity.UnreadableError](err); isRead {
+	if isFailedRead(err) {
 		kind = progress.Reading
 	}
 	if n.started.Load() {
@@ -205,12 +205,19 @@ func (n *node) onDiskFailure(err error) {
 	n.end(err)
 }
 
+func isFailedRead(err error) bool {
+	_, isRead := errors.AsType[*integrity.UnreadableError](err)
+	return isRead
+}
+
 // fail handles an error of a store, on any goroutine.
 func (n *node) fail(err error) {
 	switch {
 	case n.group.Context().Err() != nil: // the stores have been closed
 	case message.KindOf(err) == message.Corrupt:
 		n.loop.Post(func() { n.member.Damage(err) })
+	case isFailedRead(err):
+		n.onDiskFailure(err)
 	default:
 		n.end(err)
 	}

@@ -48,6 +48,9 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	case state.Group != nil: // committed, but not written
 		n.written.Index = failed
 	}
+	if isFailedRead(err) { // the disk store keeps running, but the broker stops after a failed write
+		n.fail(err)
+	}
 	return s.check(err)
 }
 
