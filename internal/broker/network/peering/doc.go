@@ -3,6 +3,8 @@
 // keeps the state that must be stored with the messages. Peering implements bridge.Local.
 //
 //	subscription*.go  a bridge's subscription: what it takes, its window, settling forwards
+//	decide.go         whether a queue's message leaves on a subscription
+//	returns.go        what keeps such a message from going to and fro
 //	balance.go        the credit of bridges whose consumers compete with others for a queue
 //	capacity.go       the queries and reports from which that credit follows
 //	congestion.go     leaving messages to other consumers while a peer is blocked
@@ -11,7 +13,7 @@
 //	share_summary.go  a hub's search for free consumers on its spokes
 //	inbound*.go       a peer's bridge that has connected to this broker
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
-//	route_*.go        routing between Hopwire brokers: queues and message groups
+//	route_groups.go   the subscriptions that lead to the owners of message groups
 //	older_groups.go   the order of message groups beside a broker before 0.6.0
 //	temp_barrier.go   requests that wait until ActiveMQ knows their reply consumer
 //	parts.go          the calls that are passed on to the packages below
@@ -24,6 +26,19 @@
 // order across all destinations of a connector. Waiting for an older message of another queue,
 // which that queue may be unable to dispatch, would leave messages stuck. The order of one
 // producer's messages to one destination is kept.
+//
+// # What holds a queue's message back
+//
+//	what                    reason code                       file
+//	the link and its window LINK_FULL, REMOTE_WINDOW_FULL     subscription_queue.go
+//	credit                  REMOTE_BUSY                       balance.go
+//	preferLocalConsumers    REMOTE_BUSY                       prefer_local.go
+//	a message group         GROUP_ELSEWHERE                   package groups
+//	the bridge's filter     EXCLUDED, SELECTOR_NO_MATCH,      session/filter.go
+//	                        TTL_MESSAGE, REPLAY_*, RATE_LIMIT
+//	its target              OTHER_ROUTE                       decide.go
+//	no offer                REMOTE_BUSY, REMOTE_SILENT        decide.go, share.go
+//	congestion              REMOTE_WINDOW_FULL                congestion.go
 //
 // # Balancing
 //

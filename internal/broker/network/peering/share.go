@@ -30,9 +30,6 @@ import (
 // queue cause no traffic.
 
 const (
-	// refusedPause is how long a message that the local consumers refuse waits before an offer can
-	// send it back once more. Its next consumer may refuse it too, although its advisory asks for it.
-	refusedPause = time.Second
 	// deepBacklog is the number of pending messages above which a used-up offer closes the gate.
 	// Otherwise the subscription would refuse the whole backlog after each offer.
 	deepBacklog = 64
@@ -88,158 +85,6 @@ func (f *offerFilter) matches(e *queue.Entry) bool {
 	})
 }
 
-// decideShared reconsiders the refusal of a forwarded message that would have to go back, or that a
-// local consumer or another route wants. Only a consumer that selects the message keeps it, also
-// without selectorAware: a policy that allows replay must not strand what no policy would.
-func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now time.Duration,
-	refusal message.Decision) message.Decision {
-	st, m := n.p.state.Get(d), e.Message
-	s := st.pools[n.sub.Info.BrokerPath[0]]
-	back := slices.ContainsFunc(n.sub.Info.BrokerPath, func(id message.BrokerID) bool {
-		return message.Visited(m.BrokerPath, id)
-	})
-	if s == nil || !n.shares() {
-		return refusal
-	}
-	if back && d.Policy.Bridge.ForbidsReplay() {
-		return refusal
-	}
-	k := n.forwardedCandidate(d, e, now)
-	local := k.LocalConsumer(true)
-	wanted := local || refusal.Reason == message.OtherRoute
-	k.shared = true
-	k.underway = n.sub.Routed && n.isUnderway(m)
-	v := n.sub.Filter.Decide(k)
-	if dest.IsFinalRefusal(v) {
-		return v
-	}
-	st.update(n.p, d)
-	stays := message.RefusedUntilConsumersChange(refusal.Reason)
-	if local {
-		stays.Reason = message.LocalConsumerPresent
-	}
-	// A group, or the queue of an exclusive consumer, must not be spread over consumers.
-	hasOneOwner := st.exclusive || (m.GroupID != "" && !n.mayGetGroup(d, e))
-	needsOffer := wanted || n.bounces(st, m)
-	switch {
-	case wanted && hasOneOwner:
-		return stays
-	case s.way == network.WayClosed, back && s.way == network.WayOnward:
-		return stays // a broker on the way would not take it
-	case n.sub.Peer != s.via.Peer: // offers are for the shortest path only
-		return message.RefusedUntilConsumersChange(message.OtherRoute)
-	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its offer
-		return v
-	case s.way == network.WayUnknown: // this refusal and the next make Refused ask for an offer
-		return message.RefusedUntilConsumersChange(message.RemoteSilent)
-	case needsOffer && !s.hasOfferFor(e):
-		return message.RefusedUntilConsumersChange(message.RemoteBusy)
-	}
-	return v
-}
-
-// forwardedCandidate is candidateOf for a message that has come from a peer.
-func (n *subscription) forwardedCandidate(d *dest.Destination, e *queue.Entry,
-	now time.Duration) *candidate {
-	awaited := n.isAwaited(d, e, now)
-	k := n.p.candidateOf(d, e, now)
-	k.awaited = awaited
-	k.followsOwner = d.Name.IsTemp() && n.sub.Hopwire && !d.Policy.Bridge.ForbidsReplay()
-	k.bridgesGaps = n.shares() // an idle consumer behind any other bridge could not ask for it
-	return k
-}
-
-// isAwaited reports whether there is a new reason to send a message back.
-func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.Duration) bool {
-	st, m := n.p.state.Get(d), e.Message
-	st.update(n.p, d)
-	routedOn := n.sub.Routed && len(network.Targets(m)) > 0 && !n.repeatsLoop(m)
-	consumersChanged := e.Arrived < st.changedAt && !n.repeatsDetour(d, m)
-	if routedOn || consumersChanged || e.Held() { // a claimed entry has had its reason
-		return true
-	}
-	s := n.pool(d)
-	if s == nil || !s.hasOfferFor(e) {
-		return false
-	}
-	if n.sub.Peer != s.via.Peer { // the offer says nothing about a detour
-		return false
-	}
-	// A busy consumer has room for a spare again as soon as its broker has passed this message on.
-	// That must not keep drawing the message back from its way to an idle consumer.
-	if !s.offer.idle && message.Visits(m.BrokerPath, s.broker) > 1 {
-		return false
-	}
-	isWanted := n.p.candidateOf(d, e, now).LocalConsumer(true)
-	// A hub may be unable to serve the idle consumer of its offer, and then gives the message to a
-	// busy one. Only the growing delay keeps their spokes from passing it on again at once.
-	if isWanted && network.IsBeyond(s.broker) && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 {
-		return false
-	}
-	// A consumer that waits for a group's earlier message is idle, but may hold this one back. Its
-	// offer would draw the message here again as often as it leaves.
-	if isWanted && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 && consumerAwaitsGroup(d) {
-		return false
-	}
-	refused := len(d.Consumers) > 0 && !isWanted
-	return !refused || now >= e.Arrived+refusedPause
-}
-
-// repeatsLoop reports whether a message has left this broker for the same peer before, and has come
-// back without reaching its target. Stale routes form such a loop while a stalled link holds up a
-// withdrawal, and only the growing delay of replay keeps the message from circling at full speed.
-func (n *subscription) repeatsLoop(m *message.Message) bool {
-	path := m.BrokerPath
-	for i := len(path) - 2; i >= 0; i-- {
-		if path[i] == n.p.rt.ID {
-			return path[i+1] == n.sub.Peer && !slices.Contains(path[i:], network.Targets(m)[0])
-		}
-	}
-	return false
-}
-
-// repeatsDetour reports whether a message would return to the peer once more, although another
-// bridge has a shorter path to the same consumers. In a loop of links with a TTL, one consumer
-// changes the subscriptions of many paths, and each change would send the message to and fro.
-func (n *subscription) repeatsDetour(d *dest.Destination, m *message.Message) bool {
-	if n.sub.Routed || message.Visits(m.BrokerPath, n.sub.Peer) <= 1 {
-		return false
-	}
-	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
-		other := b.Subscription()
-		isShorter := len(other.Info.BrokerPath) < len(n.sub.Info.BrokerPath)
-		return isShorter && other.ConsumersBroker() == n.sub.ConsumersBroker()
-	})
-}
-
-// consumerAwaitsGroup reports whether a local consumer has deferred a message to keep the order of
-// a group.
-func consumerAwaitsGroup(d *dest.Destination) bool {
-	for _, c := range d.Queue.Cursors() {
-		if c.Network {
-			continue
-		}
-		for range c.Deferred() {
-			return true
-		}
-	}
-	return false
-}
-
-// untilAwaited adds the triggers of isAwaited to a refusal for the growing delay.
-func (n *subscription) untilAwaited(d *dest.Destination, e *queue.Entry, now time.Duration,
-	v message.Decision) message.Decision {
-	ownDelay := v.At <= e.Arrived+ReplayPolicy(d.Policy).Delay
-	if v.Reason != message.ReplayDelay || ownDelay {
-		return v
-	}
-	v.Wake = message.WakeConsumers
-	if at := e.Arrived + refusedPause; now < at {
-		v.At = min(v.At, at)
-	}
-	return v
-}
-
 // pool returns the pool of the subscription's consumers in a queue, or nil.
 func (n *subscription) pool(d *dest.Destination) *creditPool {
 	if n.sub.Prefetch == 0 {
@@ -254,12 +99,6 @@ func (n *subscription) shares() bool { return shares(n.sub) }
 func shares(s *network.Subscription) bool {
 	b, ok := s.Sink.(network.Balancer)
 	return ok && s.Prefetch > 0 && b.Shares()
-}
-
-// bounces reports whether a message would go straight back although it may be on its way to a third
-// broker. On links with a TTL it does not name its target.
-func (n *subscription) bounces(st *destState, m *message.Message) bool {
-	return len(st.pools) > 1 && m.GroupID == "" && !st.exclusive && n.leadsToSender(m)
 }
 
 // Refused implements queue.Pacer. It asks for an offer if the entry waits for one.
