@@ -23,7 +23,11 @@ func (b *builder) duplicateWindow(n *bean, e *policy.Entry) {
 	e.DuplicateWindow = n.millis("duplicateWindow")
 	property := cmp.Or(n.text(attribute), policy.DefaultIDProperty)
 	e.DuplicateIDProperty = property
-	e.DropsReusedIDs = !n.bool("sendReusedIdToDLQ")
+	if !n.bool("sendReusedIdToDLQ") {
+		e.ReusedIDs = policy.DropReusedIDs
+	} else if n.has("sendReusedIdToDLQ") {
+		e.ReusedIDs = policy.KeepAllReusedIDs
+	}
 	e.ChecksCopiedIDs = !n.bool("deliverCopiedIds")
 	isHeader := slices.ContainsFunc(headerNames, func(name string) bool {
 		return strings.EqualFold(name, property)

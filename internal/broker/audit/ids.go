@@ -70,6 +70,7 @@ type IDs struct {
 	head, tail uint64    // positions of the oldest entry, and of the next one
 	latest     int64     // the time of the newest entry
 	next       uint64    // the number of the next record in the store
+	sources    int       // the number of entries that have a source's fingerprint
 	index      idIndex
 	others     []*IDs // see Include
 }
@@ -80,18 +81,36 @@ type idBlock struct {
 	entries []idEntry
 	// firstRecord is above the numbers of all records of earlier blocks, and above none of this one.
 	firstRecord uint64
+	sources     int                         // its part of IDs.sources
 	unstored    [idBlockEntries / 64]uint64 // a bit for each entry; see MarkUnstored
 }
 
 // NewIDs returns an empty table. seed is random, so nobody can choose ids that crowd the index.
 func NewIDs(seed uint64) *IDs { return &IDs{next: 1, index: idIndex{multiplier: seed | 1}} }
 
-// Len returns the number of ids. The table may be nil.
+// Len returns the number of entries. The table may be nil.
 func (t *IDs) Len() int {
 	if t == nil {
 		return 0
 	}
 	return int(t.tail - t.head)
+}
+
+// Count returns the number of entries without those of sources. Each source has at least one other
+// entry, so a limit of this number also limits the memory. The table may be nil.
+func (t *IDs) Count() int {
+	if t == nil {
+		return 0
+	}
+	return t.Len() - t.sources
+}
+
+// countSource adds change to the number of sources, if the entry at a position is one.
+func (t *IDs) countSource(position uint64, change int) {
+	if t.entry(position).fingerprint.IsSource() {
+		t.blocks[position/idBlockEntries-t.head/idBlockEntries].sources += change
+		t.sources += change
+	}
 }
 
 func (t *IDs) entry(position uint64) *idEntry {
@@ -133,6 +152,7 @@ func (t *IDs) Add(id ID, f Fingerprint, atMs int64) {
 	e := id.at(t.latest)
 	e.fingerprint = f
 	last.entries = append(last.entries, e)
+	t.countSource(t.tail, 1)
 	t.tail++
 	t.index.add(id, t.head, t.tail)
 }
@@ -154,6 +174,7 @@ func (t *IDs) Forget(untilMs int64) (needlessBelow uint64) {
 		if entries[len(entries)-1].time() > untilMs {
 			break
 		}
+		t.sources -= t.blocks[0].sources
 		t.blocks[0] = idBlock{}
 		t.blocks = t.blocks[1:]
 		t.head += idBlockEntries - t.head%idBlockEntries
@@ -163,6 +184,7 @@ func (t *IDs) Forget(untilMs int64) (needlessBelow uint64) {
 		return t.next
 	}
 	for t.entry(t.head).time() <= untilMs {
+		t.countSource(t.head, -1)
 		t.head++
 	}
 	t.index.shrink(t.head, t.tail)

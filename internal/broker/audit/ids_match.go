@@ -36,6 +36,9 @@ func (id ID) Derive(a, b uint64) ID {
 // A derived message is one that a consumer sends with the properties of a message that it has
 // received. Its ID covers the received message, its own body and its headers. Its fingerprint has
 // the number of the delivery in the low 32 bits.
+//
+// The received message is the source of the derived message. A source has an entry too, whose
+// fingerprint has the number of the first delivery from which a derived message has arrived.
 type Fingerprint uint64
 
 const (
@@ -46,6 +49,7 @@ const (
 	repeatableBit Fingerprint = 1 << 34
 	partBit       Fingerprint = 1 << 35 // see AsPart; it is never in an entry
 	storedBits                = 1<<35 - 1
+	sourceBits                = bodyBit | derivedBit
 )
 
 // BodyFingerprint returns the fingerprint of a producer's message, given its body's Checksum.
@@ -56,6 +60,12 @@ func DerivedFingerprint(delivery uint32) Fingerprint { return derivedBit | Finge
 
 // IsDerived reports whether f is the fingerprint of a derived message.
 func (f Fingerprint) IsDerived() bool { return f&derivedBit != 0 }
+
+// OfSource returns the fingerprint for the source of a derived message.
+func (f Fingerprint) OfSource() Fingerprint { return sourceBits | Fingerprint(uint32(f)) }
+
+// IsSource reports whether f is a result of OfSource.
+func (f Fingerprint) IsSource() bool { return f&sourceBits == sourceBits }
 
 // Repeatable returns the fingerprint of a derived message whose next exact copy is a repeat, and
 // not another identical part.
@@ -82,6 +92,7 @@ func (t *IDs) RestoreFingerprint(record ID) bool {
 		return false
 	}
 	newest.fingerprint = f
+	t.countSource(t.tail-1, 1)
 	return true
 }
 
@@ -172,8 +183,11 @@ func (t *IDs) ExpectRepeat(id ID, afterMs int64) {
 	}
 }
 
-// LacksFingerprint reports whether the table has an id that 0.6.0 has stored after some time.
-func (t *IDs) LacksFingerprint(id ID, afterMs int64) bool {
-	e := t.find(id, afterMs)
-	return e != nil && e.fingerprint == 0
+// FingerprintOf returns the fingerprint of an id that has arrived after some time. The table may be
+// nil.
+func (t *IDs) FingerprintOf(id ID, afterMs int64) (f Fingerprint, found bool) {
+	if e := t.find(id, afterMs); e != nil {
+		return e.fingerprint, true
+	}
+	return 0, false
 }

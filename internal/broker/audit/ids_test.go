@@ -65,6 +65,21 @@ func TestEachDeliveryHasItsOwnCountOfIdenticalParts(t *testing.T) {
 	}
 }
 
+func TestSourcesDoNotCountAsIDs(t *testing.T) {
+	const forwards = 3 * idBlockEntries
+	table, f := NewIDs(1), DerivedFingerprint(7)
+	for n := range forwards {
+		table.Add(numberedID(2*n), f.OfSource(), int64(n+1))
+		table.Add(numberedID(2*n+1), f, int64(n+1))
+	}
+	for _, forgotten := range []int{0, 10, idBlockEntries + 20, forwards} {
+		table.Forget(int64(forgotten))
+		if got, want := table.Count(), forwards-forgotten; got != want {
+			t.Errorf("after %d forwards are forgotten, Count = %d, want %d", forgotten, got, want)
+		}
+	}
+}
+
 func TestIDsAgreeWithAMap(t *testing.T) {
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 0))

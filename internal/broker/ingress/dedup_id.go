@@ -34,6 +34,7 @@ type identity struct {
 	fingerprint audit.Fingerprint
 	isSet       bool     // the message has an id
 	copied      audit.ID // for a derived message, the id that a producer's message would have
+	source      audit.ID // for a derived message, the entry of the message that was received
 	question
 }
 
@@ -91,6 +92,7 @@ func (in *Ingress) identify(s *Send) {
 	body := in.bodyChecksum(m)
 	if from, isDerived := deliveryOf(m, text); isDerived && !p.ChecksCopiedIDs {
 		x.copied = x.id
+		x.source = x.id.Derive(from.source, 0)
 		x.id = x.id.Derive(from.source, body+headerChecksum(m))
 		x.fingerprint = audit.DerivedFingerprint(from.number)
 		// A consumer that passes on the whole body is not splitting it. It repeats such a send after a
@@ -189,6 +191,9 @@ func (s *Send) hasKnownID() bool {
 
 // addsID reports whether a send may need space in the table of ids.
 func (s *Send) addsID() bool {
+	if s.note() == reusesID {
+		return s.waitsAsDeadLetter()
+	}
 	return s.identity.isSet && s.note() != repeats
 }
 
@@ -196,7 +201,7 @@ func (s *Send) addsID() bool {
 func (s *Send) isDropped(verdict audit.Verdict) bool {
 	if verdict == audit.Reused {
 		d := s.in.idsAt(s)
-		return d == nil || d.Policy.DropsReusedIDs
+		return d == nil || d.Policy.ReusedIDs == policy.DropReusedIDs
 	}
 	return verdict == audit.Repeat
 }
@@ -226,6 +231,7 @@ func (in *Ingress) checkID(s *Send) outcome {
 	m := s.match()
 	if s.commitIDs.shares(s, m.Verdict) {
 		if m.Verdict != audit.Repeat {
+			in.checkSource(s)
 			in.addID(s, m.Key)
 		}
 		return proceed
@@ -240,8 +246,27 @@ func (in *Ingress) checkID(s *Send) outcome {
 	case m.Verdict == audit.Ambiguous, s.mayPrecedeUpgrade():
 		s.markRedelivered()
 	}
+	in.checkSource(s)
 	in.addID(s, m.Key)
 	return proceed
+}
+
+// checkSource sets the redelivered flag of a derived message if another delivery of its source has
+// already led to a send to the same destination. The message may be a new part, but it may also be
+// a repeat that differs only in a timestamp.
+func (in *Ingress) checkSource(s *Send) {
+	x := &s.identity
+	d := in.idsAt(s)
+	if !x.fingerprint.IsDerived() || d == nil || d.Policy.DuplicateWindow <= 0 {
+		return
+	}
+	first, found := in.knownIDs(d).FingerprintOf(x.source, in.windowStart(d))
+	if f := x.fingerprint.OfSource(); !found {
+		in.rememberID(d, x.source, f, in.idTime())
+		in.storeNewestID(s, d, x.source, f)
+	} else if first != f {
+		s.markRedelivered()
+	}
 }
 
 // mayPrecedeUpgrade reports whether a derived message may repeat a send that 0.6.0 has taken. That
@@ -251,8 +276,11 @@ func (s *Send) mayPrecedeUpgrade() bool {
 		return false
 	}
 	d := s.in.idsAt(s)
-	return d != nil &&
-		s.in.knownIDs(d).LacksFingerprint(s.identity.copied, s.in.windowStart(d))
+	if d == nil {
+		return false
+	}
+	f, found := s.in.knownIDs(d).FingerprintOf(s.identity.copied, s.in.windowStart(d))
+	return found && f == 0
 }
 
 // addID adds the entry of a new message to its destination's ids, and to the open write group.
@@ -274,20 +302,28 @@ func (in *Ingress) addID(s *Send, key audit.ID) {
 			}
 		}
 	}
+	if f.IsDerived() && s.Conn != nil && !s.Conn.FailsOver() {
+		f = f.Repeatable() // a restart breaks the connection; see expectRepeats
+	}
+	isStored := in.storeNewestID(s, d, key, f)
+	if isStored && s.header.ResponseRequired && !s.answered { // a transaction's send is answered
+		in.journal.WhenDurable(s.awaitWrite())
+	}
+}
+
+// storeNewestID adds the entry that a send has just made to the open write group, if the send's
+// message is stored too. It reports whether it has done so.
+func (in *Ingress) storeNewestID(s *Send, d *dest.Destination, key audit.ID,
+	f audit.Fingerprint) bool {
 	// The id of a message that a crash loses must be lost too, or its repeat would be dropped.
 	outlastsCrash := s.Message.Persistent || s.purpose == Later
 	if !outlastsCrash || !in.storesIDs(d) {
 		in.idTable(d).MarkUnstored()
-		return
+		return false
 	}
 	in.storeID(d, key)
-	if f.IsDerived() && s.Conn != nil && !s.Conn.FailsOver() {
-		f = f.Repeatable() // a restart breaks the connection; see expectRepeats
-	}
 	in.storeID(d, key.WithFingerprint(f))
-	if s.header.ResponseRequired && !s.answered { // a transaction's send is answered already
-		in.journal.WhenDurable(s.awaitWrite())
-	}
+	return true
 }
 
 // dropMatch drops a send that matches an earlier message.

@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"cmp"
+	"math"
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
@@ -10,15 +11,26 @@ import (
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // This file handles a message whose producer has used its id for another message.
+
+// waitsAsDeadLetter reports whether a send with a reused id waits until there is space for its dead
+// letter, as sendReusedIdToDLQ="true" demands.
+func (s *Send) waitsAsDeadLetter() bool {
+	if !s.identity.isSet || s.note() != reusesID {
+		return false
+	}
+	d := s.in.idsAt(s)
+	return d != nil && d.Policy.ReusedIDs == policy.KeepAllReusedIDs
+}
 
 // fullDeadLetterQueue returns the queue for the dead letter of a send with a reused id, if that
 // queue has reached its storeLimit. The send must wait there: its own destination never fills, so
 // one producer with a constant id could otherwise fill the whole store.
 func (in *Ingress) fullDeadLetterQueue(s *Send) *dest.Destination {
-	if !s.identity.isSet || s.note() != reusesID || s.isDropped(audit.Reused) {
+	if !s.waitsAsDeadLetter() {
 		return nil
 	}
 	d := in.idsAt(s)
@@ -29,6 +41,47 @@ func (in *Ingress) fullDeadLetterQueue(s *Send) *dest.Destination {
 	return nil
 }
 
+// hasSpareSpace reports whether the dead letter of a reused id may be kept although its sender does
+// not wait for space. The dead letter queue may grow until it holds as much as is still free within
+// each of its limits. The other half remains for real dead letters and for other senders.
+func (in *Ingress) hasSpareSpace(l dest.DeadLetter) bool {
+	for _, name := range in.dests.Expand(l.From.Policy.DeadLetter.Target(l.From.Name, "")) {
+		dlq := in.dests.Find(name)
+		if dlq != nil && dlq.Queue != nil && in.isHalfFull(dlq) {
+			return false
+		}
+	}
+	return true
+}
+
+func (in *Ingress) isHalfFull(dlq *dest.Destination) bool {
+	if in.rt.Persistent {
+		return dlq.StoredBytes() >= in.freeStoreBytes(dlq)
+	}
+	// Without a store, the dead letters are in memory until they are spilled to the temp store.
+	temp := &in.dests.Temp
+	if temp.Enabled() && temp.LimitBytes() > 0 && 2*temp.Space().UsedBytes >= temp.LimitBytes() {
+		return true
+	}
+	return dlq.MemoryBeyond(-dlq.Usage.Used())
+}
+
+// freeStoreBytes returns how much a queue may still store before it reaches one of its limits.
+func (in *Ingress) freeStoreBytes(d *dest.Destination) int64 {
+	free := int64(math.MaxInt64)
+	space := in.journal.Storage().Space()
+	if space.FreeBytes >= 0 {
+		free = space.FreeBytes - space.ReserveBytes
+	}
+	if limit := in.cfg.StoreLimitBytes; limit > 0 {
+		free = min(free, limit-space.UsedBytes-in.journal.PendingBytes())
+	}
+	for _, q := range d.Quotas() {
+		free = min(free, q.LimitBytes-q.UsedBytes())
+	}
+	return free
+}
+
 // deadLetterReused finishes a send with a reused id. key is the entry by which the repeats of this
 // send are recognised.
 func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
@@ -37,23 +90,32 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 	confirm := s.awaitWrite()
 	l := dest.DeadLetter{Message: s.Message, Cause: "java.lang.Throwable: a different message has" +
 		" had the same " + d.Policy.DuplicateIDProperty + " within the duplicateWindow"}
+	keepsAll := d.Policy.ReusedIDs == policy.KeepAllReusedIDs
+	result := " is dropped, because the deadLetterStrategy does not keep it"
 	isKept := false
 	for _, member := range s.Name.Split() { // a retry returns a dead letter to only one destination
 		if member.IsTemp() && !in.dests.Exists(member) {
 			continue
 		}
 		l.From = in.dests.Get(member)
-		if h := in.dests.DeadLetterHandler(l); h != nil {
+		h := in.dests.DeadLetterHandler(l)
+		if h != nil && !keepsAll && !in.hasSpareSpace(l) {
+			h = nil
+			result = " is dropped, because the dead letter queue has used half of its space"
+		}
+		if h != nil {
 			h.Take(l)
 			isKept = true
 		} else {
 			l.From.CountDeparture(traffic.DroppedFor(message.IDReused), 1)
 		}
 	}
-	result := " is dropped, because the deadLetterStrategy does not keep it"
 	if isKept {
 		result = " is a dead letter"
-		in.addID(s, key)
+		// The id only saves a second dead letter, so it must not delay the sends with new ids.
+		if keepsAll || !in.idsFull(d) {
+			in.addID(s, key)
+		}
 	} else if in.rt.Trace.Follows(s.Message) {
 		in.rt.Trace.FinishSend(s.Message, s.traced(trace.Dropped, message.IDReused, ""))
 	}

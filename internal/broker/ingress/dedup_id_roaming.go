@@ -52,16 +52,55 @@ func (sd *Sender) askAboutIDs(batch []*Send) {
 		if s.identity.isKnown {
 			f = s.identity.fingerprint
 		}
-		questions[i] = network.IDQuestion{SentTo: s.Name,
-			Send: network.SendWithID(s.identity.at, s.identity.id.High, s.identity.id.Low, uint64(f))}
+		questions[i] = s.questionAbout(s.identity.id, f)
 	}
-	in.peering.AskAboutIDs(questions, func(answers network.IDAnswers) {
+	var answers network.IDAnswers
+	unanswered := 2
+	settle := func() {
+		if unanswered--; unanswered > 0 {
+			return
+		}
 		for i, s := range batch {
 			if s.wait != nil { // unless it has ended with its connection or its transaction
 				in.settleID(s, answers, i)
 			}
 		}
 		sd.askAboutResends()
+	}
+	in.askAboutSources(batch, settle)
+	in.peering.AskAboutIDs(questions, func(a network.IDAnswers) {
+		answers = a
+		settle()
+	})
+}
+
+func (s *Send) questionAbout(id audit.ID, f audit.Fingerprint) network.IDQuestion {
+	return network.IDQuestion{SentTo: s.Name,
+		Send: network.SendWithID(s.identity.at, id.High, id.Low, uint64(f))}
+}
+
+// askAboutSources is checkSource for the neighbours' entries, because a message is often
+// redelivered to a consumer on another broker. It may call done before it returns.
+func (in *Ingress) askAboutSources(batch []*Send, done func()) {
+	var derived []*Send
+	var questions []network.IDQuestion
+	for _, s := range batch {
+		if s.identity.fingerprint.IsDerived() && !s.identity.isKnown {
+			derived = append(derived, s)
+			questions = append(questions, s.questionAbout(s.identity.source, 0))
+		}
+	}
+	if len(derived) == 0 {
+		done()
+		return
+	}
+	in.peering.AskAboutIDs(questions, func(answers network.IDAnswers) {
+		for i, s := range derived {
+			if s.wait != nil && (answers.StoredBy[i] != "" || answers.Unsure[i]) {
+				s.markRedelivered()
+			}
+		}
+		done()
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 
@@ -232,7 +233,7 @@ func (in *Ingress) CheckTransaction(t *TransactionIDs, sends []*Send,
 		*t = TransactionIDs{}
 		return []store.DestID{d.ID}, true
 	}
-	if t.hasWarned || d.Policy.DropsReusedIDs {
+	if t.hasWarned || d.Policy.ReusedIDs == policy.DropReusedIDs {
 		return nil, false
 	}
 	t.hasWarned = true

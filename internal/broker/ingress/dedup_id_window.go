@@ -122,6 +122,10 @@ func (in *Ingress) idTable(d *dest.Destination) *audit.IDs {
 }
 
 func (in *Ingress) rememberID(d *dest.Destination, id audit.ID, f audit.Fingerprint, atMs int64) {
+	if f.IsSource() { // it takes no id's place; see audit.IDs.Count
+		in.idTable(d).Add(id, f, atMs)
+		return
+	}
 	if in.idsFull(d) {
 		in.idsOf(d).excess++
 		in.ids.excess++
@@ -153,7 +157,14 @@ func (in *Ingress) restoreID(d *dest.Destination, r store.DedupRecord) {
 	at := in.idTime() - max(0, in.rt.Wall()-wall)
 	table := in.idTable(d)
 	table.SkipRecords(r.N)
-	if at > in.windowStart(d) && !table.RestoreFingerprint(id) {
+	if at <= in.windowStart(d) {
+		return
+	}
+	before := table.Count()
+	if table.RestoreFingerprint(id) {
+		// Only its fingerprint reveals that the previous record was a source, which does not count.
+		in.uncountIDs(in.idsOf(d), before-table.Count())
+	} else {
 		in.rememberID(d, id, 0, at)
 	}
 }
@@ -184,9 +195,9 @@ func (in *Ingress) forgetOldIDs(d *dest.Destination) (remain bool) {
 		return true
 	}
 	st := &in.stateOf(d).ids
-	before := st.table.Len()
+	before := st.table.Count()
 	below := st.table.Forget(in.windowStart(d))
-	in.uncountIDs(st, before-st.table.Len())
+	in.uncountIDs(st, before-st.table.Count())
 	if below > st.droppedBelow {
 		st.droppedBelow = below
 		// A full disk may have held a record for longer than the window, and the store refuses a
@@ -211,7 +222,7 @@ func (in *Ingress) uncountIDs(st *destIDs, forgotten int) {
 // forgetAllIDs is for a destination that has been removed, with its records.
 func (in *Ingress) forgetAllIDs(d *dest.Destination) {
 	if st := in.state.Peek(d); st != nil && st.ids.table != nil {
-		in.uncountIDs(&st.ids, st.ids.table.Len())
+		in.uncountIDs(&st.ids, st.ids.table.Count())
 		st.ids.table = nil
 		in.SpaceFreed()
 	}
@@ -262,7 +273,7 @@ func (in *Ingress) IDUse() (count int, most *dest.Destination) {
 // IDCount returns how many ids a destination has in memory.
 func (in *Ingress) IDCount(d *dest.Destination) int {
 	if st := in.state.Peek(d); st != nil {
-		return st.ids.table.Len()
+		return st.ids.table.Count()
 	}
 	return 0
 }

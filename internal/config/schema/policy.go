@@ -271,7 +271,8 @@ var policyAttributes = []Attribute{
 		"forwards or retries are delivered although they have a known id. With false, their ids "+
 		"count like a producer's").own(),
 	attr("sendReusedIdToDLQ", Bool, "true", Supported, "a message with a known id and a different "+
-		"body becomes a dead letter, and raises a warning. false drops it like a repeat").own(),
+		"body becomes a dead letter, and raises a warning. Unless the file says true, it is dropped "+
+		"once the dead letter queue is half full. false always drops it like a repeat").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,

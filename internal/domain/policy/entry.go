@@ -60,9 +60,8 @@ type Entry struct {
 	DuplicateWindow time.Duration
 	// DuplicateIDProperty names the property with that id; default DefaultIDProperty.
 	DuplicateIDProperty string
-	// DropsReusedIDs is set by sendReusedIdToDLQ="false". A different message with a known id is then
-	// dropped like a repeat.
-	DropsReusedIDs bool
+	// ReusedIDs is set by sendReusedIdToDLQ; default KeepSomeReusedIDs.
+	ReusedIDs ReusedIDs
 	// ChecksCopiedIDs is set by deliverCopiedIds="false". An id that a consumer has copied from a
 	// received message then counts like a producer's id.
 	ChecksCopiedIDs bool
@@ -264,3 +263,15 @@ func (e *Entry) PullWait() time.Duration {
 
 // NoGroupLease is the NetworkGroupLease of an explicit networkGroupLease="0".
 const NoGroupLease time.Duration = -1
+
+// ReusedIDs says what becomes of a message that has a known id and a different body.
+type ReusedIDs uint8
+
+const (
+	// KeepSomeReusedIDs makes it a dead letter while there is space to spare, and otherwise drops it.
+	KeepSomeReusedIDs ReusedIDs = iota
+	// KeepAllReusedIDs makes it a dead letter, and blocks its sender until there is space.
+	KeepAllReusedIDs
+	// DropReusedIDs drops it like a repeat.
+	DropReusedIDs
+)

@@ -130,7 +130,8 @@ func otherValues(e *policy.Entry) []value {
 		{"messageInterceptorStrategy", headerRules(e.Headers)},
 		duration("duplicateWindow", e.DuplicateWindow).or(e.DuplicateWindow == 0, "off"),
 		{"duplicateIdProperty", e.DuplicateIDProperty},
-		flag("sendReusedIdToDLQ", !e.DropsReusedIDs),
+		flag("sendReusedIdToDLQ", e.ReusedIDs != policy.DropReusedIDs).
+			or(e.ReusedIDs == policy.KeepSomeReusedIDs, "until the dead letter queue is half full"),
 		flag("deliverCopiedIds", !e.ChecksCopiedIDs),
 		flag("enableAudit", e.EnableAudit),
 		number("maxProducersToAudit", e.MaxProducersToAudit),
