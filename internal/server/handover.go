@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/setup/settings"
 )
@@ -50,8 +51,9 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 		if c.RoamingClients && n.FollowsDevices() {
 			n.FollowDevices = "true" // the exclusion would turn "auto" off
 		}
-		n.Excluded = append(n.Excluded, config.NetworkDestination{
-			Destination: message.Destination{Kind: message.Queue, Name: ">"}})
+		for _, d := range network.HandOverExclusions() {
+			n.Excluded = append(n.Excluded, config.NetworkDestination{Destination: d})
+		}
 	}
 	c.FollowDurable = min(c.FollowDurable, handOverFollowTimeout)
 	c.CheckPeriod = 0

@@ -269,6 +269,29 @@ func TestABrokerLeavesItsIDsWhenItStopsOrHandsOver(t *testing.T) {
 	expectIDs(t, worker, "x via c", "y via a", "z via a", "w via b")
 }
 
+// Without --peer-connector, the only links are those of the leaving broker, which exclude all queues.
+func TestRepeatsAreDroppedAfterAHandOverOfTheirOriginals(t *testing.T) {
+	t.Parallel()
+	o := broker.Options{Name: "a", Persistent: true, Policy: windowPolicy,
+		Attributes: `roamingClients="true"`}
+	a := broker.Start(t, broker.Hopwire, o)
+	o.Name = "c"
+	o.Connectors = []broker.Connector{{Name: "ca", URI: broker.Static(a), Attributes: `duplex="true"`}}
+	c := broker.Start(t, broker.Hopwire, o)
+	d := jms.Start(t, jms.V5)
+	putWithID(d.Connect(c.URL()), "queue://Q", "x", "c")
+	c.Stop()
+	handOver := broker.Command(t, "hand-over", "activemq.xml")
+	handOver.Dir = c.Dir()
+	if out, err := handOver.CombinedOutput(); err != nil {
+		t.Fatalf("hand-over: %v\n%s", err, out)
+	}
+	client := d.Connect(a.URL())
+	putWithID(client, "queue://Q", "x", "a")
+	putWithID(client, "queue://Q", "y", "a")
+	expectIDs(t, client.Consumer("queue://Q"), "x via c", "y via a")
+}
+
 // While a crashed broker is down, its neighbours set the redelivered flag on every new message with
 // an id. A Java client with maximumRedeliveries=0 rejects such a message unseen, unless its check
 // is off. The redeliveryPlugin brings a rejected message back.

@@ -1,6 +1,10 @@
 package network
 
-import "hopwire/internal/domain/message"
+import (
+	"slices"
+
+	"hopwire/internal/domain/message"
+)
 
 // DrainPrefix begins the broker id and the connection ids of hopwire drain. In the broker id it is
 // followed by the name of the broker being drained; an id without a name stands for all brokers.
@@ -53,4 +57,24 @@ type ExportedJob struct {
 	Destination message.Destination `json:"destination"`
 	Persistent  bool                `json:"persistent"`
 	Expiration  int64               `json:"expiration"`
+}
+
+// HandOverExclusions returns what hopwire hand-over adds to the excluded destinations of each
+// connector, because the command moves the queues itself. The second entry excludes nothing more.
+// It tells the peer that the first entry is not from the file.
+func HandOverExclusions() []message.Destination {
+	return []message.Destination{{Kind: message.Queue, Name: ">"},
+		{Kind: message.Queue, Name: "Hopwire.HandOver"}}
+}
+
+// BeforeHandOver returns the terms without the HandOverExclusions.
+func (t *LinkTerms) BeforeHandOver() *LinkTerms {
+	added := HandOverExclusions()
+	own := len(t.Excluded) - len(added)
+	if own < 0 || !slices.Equal(t.Excluded[own:], added) {
+		return t
+	}
+	before := *t
+	before.Excluded = t.Excluded[:own]
+	return &before
 }

@@ -22,7 +22,11 @@ type scope struct {
 	rights *access.Rights
 }
 
-func scopeOf(l *channels.Link) scope { return scope{terms: &l.Terms, rights: l.Rights} }
+// scopeOf returns the scope of an open link. During a hand-over no queue crosses the link, but the
+// two brokers still share the ids of those queues.
+func scopeOf(l *channels.Link) scope {
+	return scope{terms: l.Terms.BeforeHandOver(), rights: l.Rights}
+}
 
 // sharesTarget reports whether a link carries a destination, or one that gets its messages.
 // Otherwise the peer's destination of that name is another one, with ids of its own.
@@ -81,7 +85,7 @@ func (x *Exchange) noteScope(l *channels.Link) {
 	}
 	last := lastLink{IsNeverAsked: !CanUse(l)}
 	if CanUse(l) {
-		last.Terms = l.Terms
+		last.Terms = *scopeOf(l).terms
 		if as := l.Rights.Principal(); as != nil {
 			last.User = &linkUser{User: as.User, Groups: as.Groups, Names: as.Names}
 		}
