@@ -1,12 +1,10 @@
 package server
 
 import (
-	"errors"
 	"sync"
 	"time"
 
 	"hopwire/internal/base/progress"
-	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 )
@@ -78,6 +76,16 @@ func (s *timedStore) Dedup(dest store.DestID) (store.DedupState, error) {
 	return state, err
 }
 
+// Expired implements store.Store.
+func (s *timedStore) Expired(after *store.ExpiredRef, before int64,
+	limit int) ([]store.ExpiredRef, error) {
+	refs, err := s.Store.Expired(after, before, limit)
+	s.noteRead(err, func(c *store.Committer, done func()) {
+		c.Expired(nil, before, limit, func([]store.ExpiredRef, error) { done() })
+	})
+	return refs, err
+}
+
 // Jobs implements store.Store.
 func (s *timedStore) Jobs(r store.JobRequest) (store.JobPage, error) {
 	page, err := s.Store.Jobs(r)
@@ -99,10 +107,9 @@ func (s *timedStore) end(kind progress.Kind, w progress.Work) {
 	s.record.Meter(kind, "").End(time.Since(s.opened), w, nil)
 }
 
-// noteRead records a read's error if the machine is to blame for it. Damaged data is no such fault:
-// it lasts until a repair, and the broker works around it.
+// noteRead records a read's error if the machine is to blame for it.
 func (s *timedStore) noteRead(err error, repeat repeatedRead) {
-	if err == nil || message.KindOf(err) != message.Unavailable || errors.Is(err, store.ErrLeaseLost) {
+	if !store.IsFailedRead(err) {
 		return
 	}
 	s.mu.Lock()

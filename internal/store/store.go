@@ -335,3 +335,12 @@ type Store interface {
 	// Close closes the store. Everything that was applied is there when it is opened again.
 	Close() error
 }
+
+// IsFailedRead reports whether the machine is to blame for the error of a read. An error without a
+// kind counts, so that no failure goes unnoticed. Damaged data is no such fault: it lasts until a
+// repair, and the broker works around it.
+func IsFailedRead(err error) bool {
+	kind := message.KindOf(err)
+	isOfMachine := kind == message.Unavailable || kind == message.Internal
+	return err != nil && isOfMachine && !errors.Is(err, ErrLeaseLost)
+}

@@ -79,8 +79,8 @@ func (in *Inspector) newJudge() *judge {
 // verdictOn returns the first critical fault or warning, or else the first notice.
 func (j *judge) verdictOn(d *dest.Destination) (worst verdict) {
 	for _, find := range [...]func(*judge, *dest.Destination) verdict{(*judge).blockedSends,
-		(*judge).damage, (*judge).redeliveryLoop, (*judge).heldTooLong, (*judge).stuckHeld,
-		(*judge).skewedSender, (*judge).expiryUnread, (*judge).waitsTooLong,
+		(*judge).damage, (*judge).failedRead, (*judge).redeliveryLoop, (*judge).heldTooLong,
+		(*judge).stuckHeld, (*judge).skewedSender, (*judge).expiryUnread, (*judge).waitsTooLong,
 		(*judge).openTransaction, (*judge).overdueJobs, (*judge).wrongName} {
 		if v := find(j, d); v.severity > worst.severity {
 			worst = v
@@ -119,6 +119,21 @@ func (j *judge) damage(d *dest.Destination) verdict {
 	}
 	return verdict{severity: Critical, reason: message.Unreadable, count: d.Queue.Damage().Count,
 		describe: func(x *explainer, _ verdict) *ExplainRow { return x.addDamage() }}
+}
+
+// failedRead finds a queue whose consumers wait for messages that the store does not return. It
+// does not depend on the kind of the error, or on the judgement of the whole disk.
+func (j *judge) failedRead(d *dest.Destination) verdict {
+	if d.Queue == nil || !d.Queue.HasFailedRead() {
+		return verdict{}
+	}
+	return verdict{severity: Critical, reason: message.DiskStalled, count: d.Queue.Len(),
+		describe: func(x *explainer, v verdict) *ExplainRow {
+			row := x.row(v.reason, x.durableLabel())
+			row.Count += v.count
+			row.Oldest.Unknown = true
+			return row
+		}}
 }
 
 func hasMessages(d *dest.Destination) bool { return d.Queue != nil && d.Queue.Len() > 0 }

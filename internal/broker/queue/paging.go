@@ -409,6 +409,9 @@ func (q *Queue) LoadFailed(again func()) {
 	})
 }
 
+// HasFailedRead reports whether the read of a page has failed within the last second.
+func (q *Queue) HasFailedRead() bool { return len(q.failedPages) > 0 }
+
 // MayDeliverLater reports whether a ready cursor may still receive an entry without any outside
 // change: it has unseen entries that are readable, or dispatch is paused. Check again after the
 // next Dispatch.

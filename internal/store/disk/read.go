@@ -20,7 +20,7 @@ import (
 )
 
 func (s *Store) readError(err error) error {
-	if message.KindOf(err) == message.Corrupt {
+	if kind := message.KindOf(err); kind == message.Corrupt || kind == message.Unavailable {
 		return err
 	}
 	kind := message.Unavailable
@@ -221,7 +221,7 @@ func (s *Store) endPage(snap *pebble.Snapshot) {
 // page reads the page. redeliveries says whether there may be redelivery records in its range.
 func (p *pager) page(redeliveries bool) ([]store.Stored, error) {
 	if err := p.open(redeliveries); err != nil {
-		return nil, err
+		return nil, errors.Join(p.s.readError(err), p.close())
 	}
 	out, err := p.read()
 	if err == nil && p.undecodable > 0 {
@@ -252,7 +252,7 @@ func (p *pager) open(redeliveries bool) (err error) {
 		return err
 	}
 	if p.redeliveries, err = p.iter(keys.KindRedelivery, p.r.From); err != nil {
-		return errors.Join(err, p.msgs.Close())
+		return err
 	}
 	if !p.redeliveries.First() {
 		return p.closeRedeliveries()

@@ -4,16 +4,19 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/wait"
 )
 
@@ -102,6 +105,57 @@ func TestAnUnreadableSectorOfATableStopsTheStoreAndIsLostInARepair(t *testing.T)
 	f.open()
 	if read, damaged := f.all(1, 3000); int64(len(read)) != d.Copied || len(damaged) > 0 {
 		t.Errorf("%d of %d messages are read, %d places are damaged", len(read), d.Copied, len(damaged))
+	}
+}
+
+// The disk begins to fail at each of its reads in turn, which includes those that open a file.
+func TestEveryFailedReadCountsAsAFaultOfTheDisk(t *testing.T) {
+	const count = 20
+	d := newFaultyDisk()
+	s := d.open(t)
+	expires := func(m *message.Message) { m.Expiration = 1 }
+	isLarge := func(m *message.Message) { m.Content = make([]byte, 60_000) }
+	for _, ops := range [][]store.Op{
+		append(puts(1, 1, count, 1, expires), header(1, message.Queue, 3000, count-1)),
+		append(puts(1, count, count+1, 1, isLarge), header(1, message.Queue, 3000, count)),
+		{{Kind: store.SetRedelivery, Dest: 1, Seq: 2, Count: 1}},
+		{{Kind: store.PutDedup, Dest: 1, Peer: "p", Dedup: store.DedupRecord{N: 1}}},
+	} {
+		must.OK(t, s.Apply([]*store.Batch{{Ops: ops}}))
+		must.OK(t, disk.Flush(s))
+	}
+	must.OK(t, s.Close())
+	for name, read := range map[string]func() (isWhole bool, err error){
+		"Page": func() (bool, error) {
+			page, err := s.Page(store.PageRequest{Dest: 1, To: 3000})
+			return len(page) == count && page[1].Redelivery == 1 && page[count-1].Message != nil, err
+		},
+		"Dedup": func() (bool, error) {
+			state, err := s.Dedup(1)
+			return len(state.Peers) == 1, err
+		},
+		"Expired": func() (bool, error) {
+			refs, err := s.Expired(nil, 2, count)
+			return len(refs) == count-1, err
+		},
+	} {
+		for good, isDone := int64(0), false; !isDone; good++ {
+			s = d.open(t)
+			var reads atomic.Int64
+			d.set(func(op errorfs.Op) error {
+				if op.Kind == errorfs.OpFileReadAt && reads.Add(1) > good {
+					return syscall.EIO
+				}
+				return nil
+			})
+			isWhole, err := read()
+			d.fault.Store(nil)
+			isDone = err == nil
+			if (isDone && !isWhole) || (!isDone && message.KindOf(err) != message.Unavailable) {
+				t.Errorf("%s after %d good reads: whole = %v, error %v", name, good, isWhole, err)
+			}
+			must.OK(t, s.Close()) // which fails if an iterator has been left open
+		}
 	}
 }
 

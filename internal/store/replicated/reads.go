@@ -8,7 +8,7 @@ import (
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
 	"hopwire/internal/store/replicated/member"
 )
 
@@ -36,9 +36,9 @@ func (w *readWatch) end() {
 	w.ended++
 }
 
-// noteError takes the error of any read. Damage and invalid requests are not the disk's failures.
+// noteError takes the error of any read.
 func (w *readWatch) noteError(err error) {
-	if message.KindOf(err) == message.Unavailable {
+	if store.IsFailedRead(err) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.failure = err
