@@ -184,7 +184,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Consumers: b.consumers, Ingress: b.ingress, Sessions: b.mqtt, Channels: b.channels},
 		o.Advisories)
 	b.cluster = cluster.NewUpdates(rt, b.conns)
-	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
+	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress, b.Inquiries())
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
 		Peers: b.peers, Dests: b.dests, Ingress: b.ingress, Transactions: b.transactions,
 		Consumers: b.consumers, Peering: b.Peering, OneHopPeers: b.retained.OneHopPeers,

@@ -21,6 +21,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 )
 
 // Admin executes the commands for one broker.
@@ -31,12 +32,21 @@ type Admin struct {
 	dests   *dest.Registry
 	ingress *ingress.Ingress
 	scans   []*Scan // in progress
+
+	neighbours Neighbours
+}
+
+// Neighbours is what a move needs to know of other brokers.
+type Neighbours interface {
+	// AskAboutForwards calls done with selectors for those messages of a topic that the virtual
+	// destinations of a neighbour put into a queue. It may call done before it returns.
+	AskAboutForwards(topic *dest.Destination, done func([]*selector.Selector))
 }
 
 // New creates an Admin.
 func New(rt *core.Runtime, j *journal.Journal, conns *conn.Table, dests *dest.Registry,
-	in *ingress.Ingress) *Admin {
-	return &Admin{rt: rt, journal: j, conns: conns, dests: dests, ingress: in}
+	in *ingress.Ingress, neighbours Neighbours) *Admin {
+	return &Admin{rt: rt, journal: j, conns: conns, dests: dests, ingress: in, neighbours: neighbours}
 }
 
 // logWhenDurable logs a command and calls done when the changes made so far are durable.

@@ -71,7 +71,7 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	}
 	a.scans = append(a.scans, s)
 	d.Pin()
-	s.run()
+	s.askNeighbours(s.run)
 	return s
 }
 

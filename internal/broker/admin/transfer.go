@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 )
 
 const (
@@ -25,6 +26,27 @@ type transfer struct {
 	unsyncedBytes int64
 	last          dest.Target   // the latest message that was put into a target
 	waited        time.Duration // for space at last.Dest
+	// forwarded selects the messages that a neighbour's virtual destinations put into a queue.
+	forwarded []*selector.Selector
+}
+
+// askNeighbours sets forwarded for a move to a topic, and then calls done.
+func (s *Scan) askNeighbours(done func()) {
+	if s.Action != Move || !s.To.IsTopic() || s.a.dests.Get(s.To).IsVirtual() {
+		done()
+		return
+	}
+	s.a.neighbours.AskAboutForwards(s.a.dests.Get(s.To), func(selectors []*selector.Selector) {
+		s.forwarded = selectors
+		done()
+	})
+}
+
+// isWanted reports whether a queue or a subscriber would get a message that is sent to d.
+func (s *Scan) isWanted(d *dest.Destination, m *message.Message) bool {
+	matches := func(x *selector.Selector) bool { return x.Matches(message.View{Message: m}) }
+	// Only a message that a network durable subscription takes reaches the neighbour.
+	return d.Selects(m) || (slices.ContainsFunc(s.forwarded, matches) && d.DurableWants(m))
 }
 
 // targetOf returns the destination that a message goes to, or nil if it stays.
@@ -44,7 +66,7 @@ func (s *Scan) targetOf(m *message.Message) *dest.Destination {
 		return nil
 	}
 	isFiltered := d.IsVirtual() || d.Queue == nil
-	if s.Action != Copy && isFiltered && !d.Selects(s.readdressed(m, to)) {
+	if s.Action != Copy && isFiltered && !s.isWanted(d, s.readdressed(m, to)) {
 		s.out.Rejected++
 		return nil
 	}

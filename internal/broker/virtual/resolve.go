@@ -32,6 +32,47 @@ func (t *Table) Reach(name message.Destination) []Target {
 	return t.Resolve(nil, []Target{{To: name}}, func(Target) bool { return true })
 }
 
+// QueueSelectors returns selectors for the messages that the rules are sure to put into a queue, if
+// a peer forwards them to name. One of the selectors must match, and "" matches every message.
+func (t *Table) QueueSelectors(name message.Destination) []string {
+	return t.queueSelectors(name, nil)
+}
+
+// queueSelectors is QueueSelectors for a destination that is reached through those in path.
+func (t *Table) queueSelectors(name message.Destination, path []message.Destination) []string {
+	if slices.Contains(path, name) {
+		return nil
+	}
+	composites := t.composites(name)
+	keepsCopy := func(r *composite) bool { return !r.ForwardOnly && !r.SendWhenNotMatched }
+	if name.IsQueue() && (len(composites) == 0 || slices.ContainsFunc(composites, keepsCopy)) {
+		return []string{""}
+	}
+	var forwards []policy.Forward
+	for _, r := range composites {
+		forwards = append(forwards, r.ForwardTo...)
+	}
+	for _, r := range t.topics {
+		if r.covers(name) && !r.Local && !r.SelectorAware {
+			for _, queue := range r.queuesOf(name.Name) {
+				forwards = append(forwards, policy.Forward{To: queue})
+			}
+		}
+	}
+	var all []string
+	for _, f := range forwards {
+		for _, further := range t.queueSelectors(f.To, append(path, name)) {
+			if f.Selector == "" || further == "" {
+				all = append(all, f.Selector+further)
+			} else {
+				all = append(all, "("+f.Selector+") AND ("+further+")")
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
 // walk follows one message through the rules.
 type walk struct {
 	*Table

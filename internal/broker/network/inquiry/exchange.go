@@ -45,6 +45,7 @@ type Exchange struct {
 	overdue      int                         // answers that still wait for this broker's disk
 	open         map[uint64]openInquiry      // this broker's questions that have no answer yet
 	relayed      map[relayKey]*channels.Wait // other brokers' questions that this one has passed on
+	forwards     map[uint64]*forwardsQuestion
 
 	lastLinks map[message.BrokerID]lastLink
 	kept      map[message.BrokerID]*keptIDs
@@ -65,6 +66,7 @@ func New(d Deps, closeBridges CloseBridges) *Exchange {
 		closeBridges: closeBridges,
 		open:         map[uint64]openInquiry{},
 		relayed:      map[relayKey]*channels.Wait{},
+		forwards:     map[uint64]*forwardsQuestion{},
 		lastLinks:    map[message.BrokerID]lastLink{},
 		kept:         map[message.BrokerID]*keptIDs{},
 		takers:       map[*channels.Link]bool{},

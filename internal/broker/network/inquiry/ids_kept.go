@@ -53,6 +53,7 @@ func (x *Exchange) hasAllIDsOf(peer message.BrokerID) bool {
 func (x *Exchange) Start(records []store.Record) {
 	x.restoreScopes(records)
 	x.restoreKept(records)
+	x.channels.Handle(forwardsKind, x.onForwards)
 	if !x.rt.Roaming {
 		return
 	}

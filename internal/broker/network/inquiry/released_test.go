@@ -13,6 +13,7 @@ import (
 
 func TestCommandsAndRecordsKeepTheirBytes(t *testing.T) {
 	golden.JSON[idsCommand](t, `{"takes":true, "stored":true, "refused":true}`)
+	golden.JSON[forwardsCommand](t, `{"id":1, "topic":"T", "selectors":["", "k = 'x'"]}`)
 	golden.JSON[keptPart](t, `{"part":1, "destination":{"Kind":1, "Name":"Q"}, "ids":"AAAA",
 		"last":true, "peer":"ID:c", "at":2}`)
 	golden.JSON[lastLink](t, `{"neverAsked":true, "user":{"user":"u", "groups":["g"], "names":["n"]}}`)

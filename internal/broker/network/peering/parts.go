@@ -73,6 +73,9 @@ func (p *Peering) StartParts(records []store.Record) {
 // LeaveIDs follows the evacuation of a broker that stops; see inquiry.Exchange.LeaveIDs.
 func (p *Peering) LeaveIDs(done func()) { p.inquiries.LeaveIDs(done) }
 
+// Inquiries returns the part that asks the neighbours.
+func (p *Peering) Inquiries() *inquiry.Exchange { return p.inquiries }
+
 // CheckNotDeleted implements ingress.Peering.
 func (h Hooks) CheckNotDeleted(name message.Destination, peer message.BrokerID) error {
 	return h.p.virtualQueues.CheckNotDeleted(name, peer)
