@@ -10,7 +10,7 @@ set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 port_a=${PORT_A:-61616} port_b=${PORT_B:-61617} port_database=${PORT_DATABASE:-15432}
-url="failover:(tcp://127.0.0.1:$port_a,tcp://127.0.0.1:$port_b)?maxReconnectDelay=200&timeout=60000&nested.soTimeout=75000"
+url="failover:(tcp://127.0.0.1:$port_a,tcp://127.0.0.1:$port_b)?maxReconnectDelay=200&timeout=60000&nested.soTimeout=91000"
 messages=200
 
 fail() { echo "$0: $*" >&2; exit 1; }

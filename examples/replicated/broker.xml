@@ -8,7 +8,7 @@
        hopwire members
 
      Clients connect to
-     failover:(tcp://127.0.0.1:61611,tcp://127.0.0.1:61612,tcp://127.0.0.1:61613)?nested.connectionTimeout=2000&nested.soTimeout=5000
+     failover:(tcp://127.0.0.1:61611,tcp://127.0.0.1:61612,tcp://127.0.0.1:61613)?nested.connectionTimeout=2000&nested.soTimeout=7000
      On three machines, list their host names in members, and remove bind. -->
 <beans xmlns="http://www.springframework.org/schema/beans">
   <!-- Takes the values of the placeholders from -D options and from the environment. -->

@@ -133,7 +133,12 @@ func (c *initCommand) writeLocal(out io.Writer) error {
 	for _, path := range paths {
 		terminal.Fprintln(out, "  hopwire start", shellQuote(path))
 	}
-	terminal.Fprintln(out, "Clients connect to", scaffold.GroupURL())
+	printURLs(out, scaffold.GroupURLs())
 	terminal.Fprintln(out, "This group is a trial on one machine. For real machines, add --hosts.")
 	return nil
+}
+
+func printURLs(out io.Writer, urls scaffold.URLs) {
+	terminal.Fprintln(out, "Clients connect to", urls.Java)
+	terminal.Fprintln(out, "Go programs and Hopwire's commands use", urls.Go)
 }

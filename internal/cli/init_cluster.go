@@ -51,7 +51,7 @@ func (c *initCommand) createCluster(out io.Writer) error {
 	terminal.Fprintln(out, "Then try the brokers:")
 	terminal.Fprintf(out, "  . %s && hopwire verify\n",
 		shellQuote(filepath.Join(applications, "env.sh")))
-	terminal.Fprintln(out, "Clients connect to", created.ClientURL())
+	printURLs(out, created.ClientURLs())
 	terminal.Fprintf(out, "The console is %s, for the user %s with the password in %s\n",
 		cluster.ConsoleURL(created.Hosts[0]), cluster.ConsoleUser,
 		filepath.Join(c.Dir, cluster.ConsolePasswordFile))
@@ -209,7 +209,7 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 	}
 	printReplaced(out, result)
 	terminal.Fprintln(out)
-	advice := "Clients use the new hosts once they have this URL, and the old one goes on working:"
+	advice := "Clients use the new hosts once they have their new URL. The old one goes on working."
 	if existing.Kind == cluster.Replicated {
 		addMembers(ctx, out, existing, added)
 		warnOfEvenSite(out, existing)
@@ -217,13 +217,13 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 	switch {
 	case existing.Entrance != "":
 		advice = "Once the new hosts run, add them to the load balancer or the DNS records of " +
-			existing.Entrance + ". Clients keep their URL:"
+			existing.Entrance + ". Clients keep their URL."
 	case existing.Kind == cluster.Replicated && !existing.RelayClients:
-		advice = "BEFORE you start a new host, give all clients this URL, because that host can" +
-			" become the master:"
+		advice = "BEFORE you start a new host, give all clients their new URL, because that host can" +
+			" become the master."
 	}
 	terminal.Fprintln(out, advice)
-	terminal.Fprintln(out, " ", existing.ClientURL())
+	printURLs(out, existing.ClientURLs())
 	printHowToStart(out, existing)
 	return nil
 }
@@ -260,7 +260,7 @@ func (c *initCommand) removeHosts(ctx context.Context, out io.Writer) error {
 			" retire.")
 	}
 	printHowToDeploy(out, existing)
-	terminal.Fprintln(out, "Clients connect to", existing.ClientURL())
+	printURLs(out, existing.ClientURLs())
 	return nil
 }
 

@@ -256,7 +256,7 @@ func TestTheApplicationsOfAGroupKeepItsFirstAliasWhenAHostIsAdded(t *testing.T) 
 	const record = "admin/cluster.properties"
 	released, _, _ := strings.Cut(treeOf(t, dir)[record], "relayClients=") // as 0.5.0 wrote it
 	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released), 0o600))
-	if url := add("127.0.9.5").ClientURL(); !strings.Contains(url, "127.0.9.5") {
+	if url := add("127.0.9.5").ClientURLs().Go; !strings.Contains(url, "127.0.9.5") {
 		t.Errorf("the URL of a group that does not relay is %s, want all hosts", url)
 	}
 	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released+"entrance=x"), 0o600))

@@ -18,10 +18,15 @@ import (
 var failoverURL = regexp.MustCompile(
 	"(?:^|[^(])(failover:\\((?:tcp|ssl)://[^.)][^)]*\\)[^\\s`'\"]*)")
 
-// expectSoTimeouts checks the URLs in a text, and returns their number.
+// goURL matches the URL for Go programs where the output of hopwire init, or a file of it, has one.
+// The Go client of 0.6.0 refuses any further option that the Java client needs.
+var goURL = regexp.MustCompile("(commands use |HOPWIRE_BROKER_URL='|const url = \"|for Go .* as `)" +
+	"failover:\\([^)]*\\)\\?nested.connectionTimeout=2000[\n'\"`]")
+
+// expectSoTimeouts checks the URLs for Java in a text, and returns their number.
 func expectSoTimeouts(t *testing.T, where, text string, allowed ...string) int {
 	t.Helper()
-	matches := failoverURL.FindAllStringSubmatch(text, -1)
+	matches := failoverURL.FindAllStringSubmatch(goURL.ReplaceAllString(text, ""), -1)
 	for _, match := range matches {
 		_, query, _ := strings.Cut(match[1], ")?")
 		fits := func(ms string) bool {
@@ -42,9 +47,9 @@ func TestEveryDocumentedFailoverURLLeavesAFrozenBroker(t *testing.T) {
 		if strings.HasPrefix(file, "test/") || strings.Contains(file, "testdata/") {
 			continue
 		}
-		text, allowed := read(t, file), []string{"75000"}
+		text, allowed := read(t, file), []string{"91000"}
 		if strings.Contains(text, "offeredInactivityDuration") || strings.Contains(text, "failover.md") {
-			allowed = append(allowed, "5000")
+			allowed = append(allowed, "7000")
 		}
 		found += expectSoTimeouts(t, file, text, allowed...)
 	}
@@ -60,11 +65,17 @@ func TestEveryGeneratedFailoverURLFitsTheKeepAlives(t *testing.T) {
 	}
 	check := func(dir, printed, want string) {
 		t.Helper()
-		if expectSoTimeouts(t, "the output for "+dir, printed, want) == 0 {
-			t.Errorf("no URL in:\n%s", printed)
+		if expectSoTimeouts(t, "the output for "+dir, printed, want) == 0 ||
+			!goURL.MatchString(printed) {
+			t.Errorf("a URL is missing in:\n%s", printed)
 		}
 		for _, file := range must.Get(filepath.Glob(dir + "/applications/*"))(t) {
-			expectSoTimeouts(t, file, string(must.Get(os.ReadFile(file))(t)), want)
+			text := string(must.Get(os.ReadFile(file))(t))
+			expectSoTimeouts(t, file, text, want)
+			isForGo := slices.Contains([]string{"env.sh", "hello.go"}, filepath.Base(file))
+			if isForGo && !goURL.MatchString(text) {
+				t.Errorf("%s has no URL that the Go client of 0.6.0 accepts", file)
+			}
 		}
 	}
 	var dir string
@@ -72,14 +83,14 @@ func TestEveryGeneratedFailoverURLFitsTheKeepAlives(t *testing.T) {
 		{"--replicated"}, {"--replicated", "--hosts", hosts}, {"--mesh", "--hosts", hosts},
 	} {
 		dir = filepath.Join(t.TempDir(), "prod")
-		check(dir, run(slices.Concat([]string{"init"}, flags, []string{dir})...), "5000")
+		check(dir, run(slices.Concat([]string{"init"}, flags, []string{dir})...), "7000")
 	}
 
 	shared := filepath.Join(dir, "shared/activemq.xml")
 	original := string(must.Get(os.ReadFile(shared))(t))
 	for i, c := range []struct{ option, want string }{
-		{"wireFormat.offeredInactivityDuration=10000", "25000"},
-		{"maximumConnections=1000", "75000"},
+		{"wireFormat.offeredInactivityDuration=10000", "31000"},
+		{"maximumConnections=1000", "91000"},
 	} {
 		edited := strings.Replace(original, "wireFormat.offeredInactivityDuration=2000", c.option, 1)
 		must.OK(t, os.WriteFile(shared, []byte(edited), 0o600))

@@ -153,7 +153,7 @@ func (l *lan) firstIsMaster() {
 func (l *lan) bridgeFrom(kind broker.Kind) *broker.Broker {
 	uri := "masterslave:(" + strings.Join(l.connectors, ",") + ")"
 	if kind.Real() {
-		const each = "?connectionTimeout=1000&soTimeout=5000"
+		const each = "?connectionTimeout=1000&soTimeout=7000"
 		uri = "masterslave:(" + strings.Join(l.connectors, each+",") + each +
 			")?initialReconnectDelay=100"
 	}

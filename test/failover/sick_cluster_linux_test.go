@@ -122,7 +122,7 @@ func (c *cluster) readApplicationFile(name string) string {
 }
 
 func (c *cluster) generatedURL() string {
-	return regexp.MustCompile(`failover:[^']+`).FindString(c.readApplicationFile("env.sh"))
+	return regexp.MustCompile(`failover:[^"]+`).FindString(c.readApplicationFile("Hello.java"))
 }
 
 // url returns the generated URL, changed so that a client tries the hosts in this order.

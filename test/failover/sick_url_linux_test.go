@@ -23,7 +23,7 @@ func TestTheGeneratedURLKeepsAnIdleConnectionAndLeavesAFrozenMaster(t *testing.T
 	for i := range 12 {
 		conns = append(conns, c.connectInJava([]jms.Version{jms.V5, jms.V6}[i%2], c.generatedURL()))
 	}
-	<-time.After(20 * time.Second) // four times the soTimeout
+	<-time.After(20 * time.Second) // well above the soTimeout
 	receiver := c.connect(c.others(master))
 	var probes []*probe
 	for i, conn := range conns {

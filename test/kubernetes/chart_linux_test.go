@@ -248,15 +248,18 @@ func TestTheOfferedInactivityDurationCanBeRaised(t *testing.T) {
 func TestTheURLInTheNotesFitsTheKeepAlives(t *testing.T) {
 	t.Parallel()
 	for set, want := range map[string]string{
-		"mode=mesh":       "75000",
-		"mode=replicated": "5000",
-		"mode=replicated,offeredInactivityDuration=null": "5000",
-		pairSet + ",offeredInactivityDuration=10000":     "25000",
+		"mode=mesh":       "91000",
+		"mode=replicated": "7000",
+		"mode=replicated,offeredInactivityDuration=null": "7000",
+		pairSet + ",offeredInactivityDuration=10000":     "31000",
 	} {
 		text, err := helm(t, "install", "mq", chart, "--dry-run=client", "--set", set)
 		_, notes, _ := strings.Cut(string(text), "NOTES:")
 		if !strings.Contains(notes, ")?nested.connectionTimeout=2000&nested.soTimeout="+want+"\n") {
 			t.Errorf("%s: %v, want a soTimeout of %s in\n%s", set, err, want, notes)
+		}
+		if !strings.Contains(notes, ")?nested.connectionTimeout=2000\n") {
+			t.Errorf("%s: there is no URL for the Go client of 0.6.0 in\n%s", set, notes)
 		}
 	}
 }

@@ -326,9 +326,9 @@ func (c *Cluster) ClientHosts() []string {
 	return c.Hosts
 }
 
-// ClientURL returns the URL for OpenWire clients.
-func (c *Cluster) ClientURL() string {
-	return scaffold.ClientURL(sslAddresses(c.ClientHosts(), openWirePort), c.inactivityMs())
+// ClientURLs returns the URLs for OpenWire clients.
+func (c *Cluster) ClientURLs() scaffold.URLs {
+	return scaffold.ClientURLs(sslAddresses(c.ClientHosts(), openWirePort), c.inactivityMs())
 }
 
 // inactivityMs returns the inactivity limit that clients negotiate with the hosts. The operator may

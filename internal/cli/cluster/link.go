@@ -254,8 +254,8 @@ func (e *linkEnd) addConnector(hub *linkEnd, user string) error {
 // accept.
 func (e *linkEnd) verifyScript(hub *linkEnd, user string) file {
 	name := "link-" + hub.name + ".sh"
-	url := scaffold.ClientURL(sslAddresses(slices.Concat(e.Hosts, hub.Hosts), openWirePort),
-		max(e.inactivityMs(), hub.inactivityMs()))
+	url := scaffold.ClientURLs(sslAddresses(slices.Concat(e.Hosts, hub.Hosts), openWirePort),
+		max(e.inactivityMs(), hub.inactivityMs())).Go
 	return publicFile(adminFolder+"/"+name, fill("admin/link.sh.txt", "@SCRIPT@", name, "@URL@", url,
 		"@USER@", user, "@TRUST@", linkTrustFile(hub.Cluster)))
 }

@@ -141,6 +141,7 @@ func (c *Cluster) programs() (files []file) {
 		advice = "That name stays the same when hosts change. Let a client reconnect to it after an" +
 			" error."
 	}
+	urls := c.ClientURLs()
 	var quoted []string
 	for _, host := range c.ClientHosts() {
 		quoted = append(quoted, strconv.Quote(host))
@@ -148,7 +149,7 @@ func (c *Cluster) programs() (files []file) {
 	for _, name := range []string{"README.md", "env.sh", "Hello.java", "SpringHello.java", "hello.py",
 		"hello.mjs", "hello.go"} {
 		// With its own ending, the tools of this repository would take a template for a source.
-		text := fill("applications/"+name+".txt", "@URL@", c.ClientURL(),
+		text := fill("applications/"+name+".txt", "@JAVA_URL@", urls.Java, "@GO_URL@", urls.Go,
 			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.ClientHosts(), ", "),
 			"@ADVICE@", advice, "@TRUST_STORE_PASSWORD@", trustStorePassword)
 		files = append(files, publicFile(applicationsFolder+"/"+name, text))

@@ -56,7 +56,7 @@ ports:
 
 # In the modes failover and replicated, OpenWire clients and bridges leave a master that has been
 # silent for two to three times this many milliseconds; those of Hopwire 0.3.0 after once that time.
-# Keep nested.soTimeout in the clients' URL at 2.5 times this value.
+# Keep nested.soTimeout in the Java clients' URL at three times this value plus 1000.
 offeredInactivityDuration: 2000
 
 # In the mode replicated, a master that has been silent for this many milliseconds is replaced. The

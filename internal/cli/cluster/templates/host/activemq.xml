@@ -102,7 +102,7 @@
     <!--
       Remove the protocols that you do not use. With offeredInactivityDuration, OpenWire clients
       leave a host that has gone silent after about 5 s. If you raise it, keep the soTimeout in the
-      clients' URL at 2.5 times its value.
+      clients' URL at three times its value plus 1000.
     -->
     <transportConnectors>
       <transportConnector name="openwire"
