@@ -375,11 +375,12 @@ func (l *fakeLink) Send(c message.Command) {
 
 func (l *fakeLink) WatchInput() func() bool { return func() bool { return false } }
 
-func (l *fakeLink) Forward(m *message.Message) { l.Send(m) }
-func (l *fakeLink) MayForward() bool           { return !l.full }
-func (l *fakeLink) Room() bool                 { return !l.full }
-func (l *fakeLink) OnRoom(f func())            { l.onRoom = f }
-func (l *fakeLink) Close(reason string)        { l.closed = reason }
+func (l *fakeLink) Forward(c message.Command) { l.Send(c) }
+func (l *fakeLink) ForwardBudget() int        { return 1 << 20 }
+func (l *fakeLink) MayForward() bool          { return !l.full }
+func (l *fakeLink) Room() bool                { return !l.full }
+func (l *fakeLink) OnRoom(f func())           { l.onRoom = f }
+func (l *fakeLink) Close(reason string)       { l.closed = reason }
 
 func (l *fakeLink) take() []message.Command {
 	s := l.sent

@@ -147,7 +147,7 @@ func helloOf(s *session.Session) bridge.Hello {
 	hello := bridge.Hello{
 		Remote: p.Remote, Version: p.Format.Version, MaxFrame: p.MaxFrame(),
 		HopwireLevel: p.HopwireLevel, HopwireRun: p.HopwireRun, Clock: p.HopwireClock,
-		PeerCertificates: s.PeerCertificates(),
+		MaxJoined: p.Format.MaxFrameSize, PeerCertificates: s.PeerCertificates(),
 	}
 	if p.WatchedClosely && s.Monitored() {
 		hello.Heard = s.WatchInput()

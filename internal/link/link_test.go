@@ -143,3 +143,39 @@ func TestBothEndsOfASlowLinkHearEachOtherDuringOneMessage(t *testing.T) {
 		})
 	}
 }
+
+// The large message would take hours if the small one had to wait for it.
+func TestAnotherQueuesMessagePassesALargeOne(t *testing.T) {
+	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
+	a.connect(b.uri()+"?wireFormat.maxBytesPerSecond=8000", nil)
+	b.user("idle").consume(queue("large"))
+	consumer := b.user("consumer")
+	consumer.consume(queue("small"))
+	producer := a.user("producer")
+	producer.produce(queue("large"), 1, strings.Repeat("x", 30<<20))
+	a.until("the message is under way", func() bool { return a.connector.Status().InFlight == 1 })
+	producer.produce(queue("small"), 2, "passes")
+	if m := consumer.receive(); string(m.Content) != "passes" {
+		t.Errorf("got %.20q", m.Content)
+	}
+}
+
+func TestLargeMessagesArriveWholeAndInOrderInEachEncoding(t *testing.T) {
+	for _, options := range []string{"", "&wireFormat.compress=true",
+		"&wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true"} {
+		a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
+		a.connect(b.uri()+"?wireFormat.maxBytesPerSecond=5000000"+options, nil)
+		consumer := b.user("consumer")
+		consumer.consume(queue("Q"))
+		bodies := []string{strings.Repeat("0123456", 130_000), "small", strings.Repeat("abc", 200_000)}
+		producer := a.user("producer")
+		for i, body := range bodies {
+			producer.produce(queue("Q"), int64(i+1), body)
+		}
+		for i, body := range bodies {
+			if m := consumer.receive(); string(m.Content) != body {
+				t.Errorf("with %q, message %d has %d bytes: %.20q", options, i, len(m.Content), m.Content)
+			}
+		}
+	}
+}

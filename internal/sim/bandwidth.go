@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -14,6 +15,9 @@ const (
 	DefaultBufferBytes = 64 << 10
 	// turnsPerSecond sets how long one socket may send before the cable's next socket has its turn.
 	turnsPerSecond = 20
+	// budgetsPerSecond and minBudgetBytes give a link the ForwardBudget of a real one.
+	budgetsPerSecond = 50
+	minBudgetBytes   = 4 << 10
 	// echoEvery and echoBytes are the interval and the threshold of transport.Conn.Echo.
 	echoEvery = 500 * time.Millisecond
 	echoBytes = 128
@@ -56,6 +60,8 @@ func wireBytes(cmd message.Command) int {
 		return frameBytes
 	case *message.ControlCommand:
 		return frameBytes + len(c.Command)
+	case *message.Piece:
+		return frameBytes + len(c.Data)
 	case *message.Message:
 		return headerBytes + len(c.Properties) + len(c.Content)
 	case *message.MessageDispatch:
@@ -134,6 +140,23 @@ func (e *end) transmit(bytes int) {
 		e.launch(p)
 	}
 	e.checkRoom()
+}
+
+// joinPieces does what a real link's reader does. It reports whether the command is a piece, which
+// the broker does not see.
+func (e *end) joinPieces(cmd message.Command) (isPiece bool) {
+	switch c := cmd.(type) {
+	case *message.Piece:
+		e.piecesOf = c.CommandID
+		e.pieces = append(e.pieces, c.Data...)
+		return true
+	case *message.Message:
+		if e.pieces != nil && e.piecesOf == c.CommandID {
+			c.Content = slices.Concat(e.pieces, c.Content)
+			e.pieces = nil
+		}
+	}
+	return false
 }
 
 // watchInput returns a function that reports whether a byte has arrived since its last call.

@@ -69,6 +69,9 @@ type end struct {
 	reads       int           // how often bytes have arrived
 	echoAt      time.Duration // the end of the current interval of echoEvery
 	recentBytes int           // what has arrived in that interval
+
+	pieces   []byte // the part of a body that has arrived ahead of its message
+	piecesOf int32  // the command id of that message
 }
 
 // hasCapacity reports whether more messages should be sent.
@@ -225,7 +228,7 @@ func (c *cable) deliver(p *packet) {
 		return
 	}
 	to.onBytes(p.bytes)
-	if p.onlyBytes {
+	if p.onlyBytes || to.joinPieces(p.cmd) {
 		return
 	}
 	if p.cmd == nil {

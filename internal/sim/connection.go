@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -30,7 +31,15 @@ func (l *link) Send(c message.Command) {
 }
 
 // Forward implements bridge.Link.
-func (l *link) Forward(m *message.Message) { l.Send(m) }
+func (l *link) Forward(c message.Command) { l.Send(c) }
+
+// ForwardBudget implements bridge.Link. Only a limited bandwidth makes a message cross in pieces.
+func (l *link) ForwardBudget() int {
+	if rate := l.end.socket.cable.bytesPerSecond; rate > 0 {
+		return max(rate/budgetsPerSecond, minBudgetBytes)
+	}
+	return math.MaxInt32
+}
 
 // MayForward implements bridge.Link.
 func (l *link) MayForward() bool { return l.end.hasCapacity() }
@@ -83,7 +92,7 @@ func (p *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
 func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
 	s := c.connect(p.node.cfg.Name, peer.cfg.Name)
-	level := network.RoamingLevel
+	level := network.PieceLevel
 	if p.node.cfg.Older || peer.cfg.Older {
 		level = network.BalanceLevel
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
 
@@ -15,7 +16,10 @@ func (s *Session) balances() bool {
 }
 
 // SendCapacityQuery implements network.Balancer.
-func (d *demandSub) SendCapacityQuery(q network.CapacityQuery) { d.session.sendText(q.Encode()) }
+func (d *demandSub) SendCapacityQuery(q network.CapacityQuery) {
+	queue := message.Destination{Kind: message.Queue, Name: q.Queue}
+	d.session.sendInOrder(q.Encode(), message.Order{Follows: queue})
+}
 
 // Shares implements network.Balancer.
 func (d *demandSub) Shares() bool { return d.session.hello.HopwireLevel >= network.DeviceLevel }

@@ -110,7 +110,8 @@ func (c *congestion) onTick() {
 		return !l.isBlocked || now >= l.blockedUntil
 	})
 	c.markOverdue()
-	if c.isAsking || !c.hasUnconfirmedAfterOverdue(lastLate) {
+	// A round trip would pass a message that is crossing in pieces, and so prove nothing about it.
+	if c.isAsking || s.link.isCrossing() || !c.hasUnconfirmedAfterOverdue(lastLate) {
 		return
 	}
 	// The confirmations of a peer that is merely far away arrive before this answer.

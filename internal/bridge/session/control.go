@@ -21,9 +21,12 @@ func (s *Session) onControl(text string) {
 	}
 }
 
-func (s *Session) sendText(text string) {
+// sendText sends a command that does not concern the messages which are on their way to the peer.
+func (s *Session) sendText(text string) { s.sendInOrder(text, message.Order{}) }
+
+func (s *Session) sendInOrder(text string, order message.Order) {
 	if s.phase != Ended {
-		s.send(&message.ControlCommand{Command: text})
+		s.send(&message.ControlCommand{Command: text, Order: order})
 	}
 }
 

@@ -15,7 +15,7 @@
 //  3. [Running]: each demand gets a network subscription (subscription.go). The broker asks the
 //     subscription to decide on each message (filter.go) and delivers those that may cross. The
 //     peer's responses settle them, in one batch per loop iteration (forward.go). On a busy link,
-//     the subscriptions take turns (turns.go).
+//     the subscriptions take turns (turns.go), and a large message crosses in pieces (pieces.go).
 //  4. [Ended].
 //
 // # Why no message is lost or duplicated between Hopwire brokers

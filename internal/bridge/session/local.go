@@ -136,10 +136,11 @@ type Link interface {
 	Send(c message.Command)
 	// Room is false while much data from Send waits for the peer to read it.
 	Room() bool
-	// Forward is Send for a message of a backlog. MayForward is false while enough such messages are
-	// unsent to keep the link busy.
-	Forward(m *message.Message)
+	// Forward is Send for a message of a backlog, or a piece of one. MayForward is false while enough
+	// of them are unsent to keep the link busy, which takes ForwardBudget bytes.
+	Forward(c message.Command)
 	MayForward() bool
+	ForwardBudget() int
 	// OnRoom adds a function that is called when Room or MayForward has become true again.
 	OnRoom(f func())
 	// WatchInput returns a function that reports whether a byte has arrived since its last call.
@@ -156,6 +157,9 @@ type Hello struct {
 	HopwireLevel int    // 0 if the peer is not a Hopwire broker
 	HopwireRun   int64  // changes with each start of the peer; 0 if not sent
 	Clock        int64  // the peer's time at the handshake, in Unix ms; 0 if not sent
+	// MaxJoined is the largest frame that may be sent as pieces, in bytes: the lower of both sides'
+	// limits. 0 means no limit.
+	MaxJoined int64
 	// As is the user that the peer of an accepted connection logged in as.
 	As message.Principal
 	// PeerCertificates is the verified chain of a peer on a TLS link, leaf first.

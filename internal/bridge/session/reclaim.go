@@ -118,7 +118,9 @@ func (r *reclaim) ask(ids []int32) {
 	n := network.KeysThatFit(nil, keys)
 	q.asked = ids[:n]
 	r.queries = append(r.queries, q)
-	s.sendText(network.Control{Kind: network.Ask, ID: q.id, Keys: keys[:n]}.Encode())
+	// If the query passed a message, the peer would deny having it, and would then store it.
+	s.sendInOrder(network.Control{Kind: network.Ask, ID: q.id, Keys: keys[:n]}.Encode(),
+		message.Order{FollowsAll: true})
 }
 
 // onReturned handles a message that the peer has discarded for a query.

@@ -48,7 +48,7 @@ type Session struct {
 	// Fixed once the peer is known.
 	group     *Group
 	opts      *options.Options
-	link      Link
+	link      *piecedLink
 	hello     Hello
 	self      message.BrokerInfo
 	peer      message.BrokerInfo
@@ -144,11 +144,12 @@ type Config struct {
 // New creates a session in group g. It does nothing until Start or Accept is called.
 func New(g *Group, c Config) *Session {
 	o := c.Options
-	s := &Session{group: g, opts: o, link: c.Link, hello: c.Hello, uri: c.URI, counters: c.Counters,
+	s := &Session{group: g, opts: o, hello: c.Hello, uri: c.URI, counters: c.Counters,
 		onPhase: c.OnPhase, onEnd: c.OnEnd, duplex: o.Duplex, principal: o.As,
 		self: g.local.Info(), began: g.env.Mono(),
 		pending: map[int32]pending{}, suspended: suspensions{}, unsendable: unsendable{},
 		skipQueries: map[uint64]*demandSub{}, requests: map[int32]request{}}
+	s.link = &piecedLink{Link: c.Link, session: s}
 	s.resolution.session = s
 	s.reclaim.session = s
 	s.congestion.session = s

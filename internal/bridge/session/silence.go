@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // A link that has gone silent is given up within seconds if its messages can take another route.
@@ -25,8 +24,8 @@ const (
 // peer's new consumers would otherwise remain unknown until the link's own timeout.
 func (s *Session) watchInput() {
 	s.heard = s.hello.Heard
-	if link, ok := s.link.(network.InputWatcher); ok && s.heard == nil {
-		s.heard = link.WatchInput()
+	if s.heard == nil {
+		s.heard = s.link.WatchInput()
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 // A link takes only a few messages at a time (Link.MayForward), so its subscriptions compete.
 // When there is room again, the subscription that has filled the link least recently goes first.
 // Backlogs thus take turns, and a reply or a message of a quiet queue goes before all backlogs.
-// Related topic subscriptions are the exception; see topic_order.go.
+// Related topic subscriptions are the exception; see topic_order.go. A large message that crosses in
+// pieces (pieces.go) gets every second turn.
 //
 // Advisories do not compete. They carry the demand, and commands that are sent later rely on
 // following them, so only Link.Room holds them back.
@@ -25,8 +26,11 @@ const maxBurstBytes = 2 << 20
 type turns struct {
 	waiting    []*demandSub // by filledAt, and then in order of arrival
 	advisories []*demandSub
-	fills      uint64 // how often a subscription has filled the link
-	burstBytes int64  // the part of maxBurstBytes that is used
+	// behindPieces are the subscriptions whose next message would have to wait for a large one.
+	behindPieces []*demandSub
+	isPieceDue   bool   // a subscription has filled the link since the last piece
+	fills        uint64 // how often a subscription has filled the link
+	burstBytes   int64  // the part of maxBurstBytes that is used
 	// newcomerFilled means that the last subscription to fill the link had never done so before.
 	newcomerFilled bool
 	suspended      bool // see flushTopics
@@ -45,7 +49,7 @@ func (d *demandSub) mayBurst() bool {
 
 // endBurst is called at each tick. It allows the next burst once the link is no longer busy.
 func (s *Session) endBurst() {
-	if t := &s.turns; t.burstBytes > 0 && len(t.waiting) == 0 && s.link.MayForward() {
+	if t := &s.turns; t.burstBytes > 0 && len(t.waiting) == 0 && s.link.isIdle() {
 		t.burstBytes = 0
 	}
 }
@@ -57,11 +61,12 @@ func (d *demandSub) transmit(m *message.Message) (hasRoom bool) {
 		link.Send(m)
 		return d.requestRoom()
 	}
-	if d.mayBurst() && !link.MayForward() {
+	if d.mayBurst() && (!link.MayForward() || link.holdsBack(d.Dest)) {
 		t.burstBytes += m.Size()
 	}
 	link.Forward(m)
-	if !d.awaitsRoom && !d.mayBurst() && !link.MayForward() {
+	if !d.awaitsRoom && !d.mayBurst() && (!link.MayForward() || link.holdsBack(d.Dest)) {
+		t.isPieceDue = true
 		t.newcomerFilled = d.filledAt == 0
 		t.fills++
 		d.filledAt = t.fills
@@ -79,6 +84,11 @@ func (d *demandSub) requestRoom() bool {
 	link, t := d.session.link, &d.session.turns
 	switch {
 	case d.awaitsRoom: // Even if there is room, it may be another subscription's turn.
+	case d.takesTurns() && !d.mayBurst() && link.holdsBack(d.Dest):
+		d.awaitsRoom = true
+		d.fallBehind()
+		t.behindPieces = append(t.behindPieces, d)
+		d.wakeFollowers()
 	case d.takesTurns():
 		if !d.mayBurst() && !link.MayForward() {
 			t.enqueue(d)
@@ -97,6 +107,14 @@ func (t *turns) enqueue(d *demandSub) {
 	d.awaitsRoom = true
 	d.fallBehind()
 	t.waiting = slices.Insert(t.waiting, t.firstAfter(d.filledAt), d)
+}
+
+// rejoin gives the subscriptions that have waited for a large message their places in the turns.
+func (t *turns) rejoin() {
+	for _, d := range t.behindPieces {
+		t.enqueue(d)
+	}
+	t.behindPieces = nil
 }
 
 // firstAfter returns the index of the first waiting subscription with a later filledAt.
@@ -125,6 +143,7 @@ func (d *demandSub) leaveTurns() {
 		isClosed := func(x *demandSub) bool { return x == d }
 		s.turns.waiting = slices.DeleteFunc(s.turns.waiting, isClosed)
 		s.turns.advisories = slices.DeleteFunc(s.turns.advisories, isClosed)
+		s.turns.behindPieces = slices.DeleteFunc(s.turns.behindPieces, isClosed)
 		s.topicOrder.followers = slices.DeleteFunc(s.topicOrder.followers,
 			func(f follower) bool { return f.sub == d })
 		d.awaitsRoom = false
@@ -140,13 +159,22 @@ func (s *Session) onRoom() {
 		s.serve(d)
 	}
 	s.reviewFollowers()
-	for served := 0; s.phase == Running && len(t.waiting) > 0 && s.link.MayForward(); served++ {
-		if served == sliceSize {
+	for served := 0; ; served++ {
+		hasWaiting := s.phase == Running && len(t.waiting) > 0
+		hasPiece := s.link.isCrossing()
+		switch {
+		case (!hasWaiting && !hasPiece) || !s.link.MayForward():
+			return
+		case served == sliceSize:
 			s.group.env.Soon(s.onRoom)
 			return
+		case hasPiece && (!hasWaiting || t.isPieceDue):
+			t.isPieceDue = false
+			s.link.sendPiece()
+		default:
+			s.serve(t.next())
+			s.reviewFollowers()
 		}
-		s.serve(t.next())
-		s.reviewFollowers()
 	}
 }
 
@@ -172,6 +200,7 @@ func (d *demandSub) mayHoldTopicMessages() bool {
 func (s *Session) flushTopics() {
 	t := &s.turns
 	t.suspended = true
+	t.rejoin()
 	waiting := t.waiting
 	t.waiting = nil // A stopping session forwards nothing more.
 	for _, f := range s.topicOrder.followers {

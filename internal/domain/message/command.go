@@ -252,6 +252,8 @@ type ControlCommand struct {
 	// Optional is not sent. It means that the connection stays open if the command exceeds the peer's
 	// limits.
 	Optional bool
+	// Order is not sent either.
+	Order Order
 }
 
 // FlushCommand only requests a response (OpenWire 15).

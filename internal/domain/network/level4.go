@@ -17,6 +17,9 @@ const DeviceLevel = 4
 // commands are those of the earlier levels, with further kinds and fields.
 const RoamingLevel = 6
 
+// PieceLevel is the protocol level from which a broker joins the pieces of a large message.
+const PieceLevel = 7
+
 const (
 	level4Prefix = controlPrefix + "4 "
 	termsKind    = "terms"

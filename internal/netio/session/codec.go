@@ -155,6 +155,13 @@ func (st *Stream) Trusted() bool { return st.s.trusted.Load() }
 // FrameBudget returns the budget from which a Reader must reserve the memory of large frames.
 func (st *Stream) FrameBudget() FrameBudget { return &st.frames }
 
+// KeepPieces reserves the memory of a body that arrives in several frames, and has total bytes so
+// far. It blocks and fails like FrameBudget.Take. The memory stays reserved until ReleasePieces.
+func (st *Stream) KeepPieces(total int) error { return st.frames.keep(int64(total)) }
+
+// ReleasePieces lets the session release the memory of KeepPieces with the current batch.
+func (st *Stream) ReleasePieces() { st.frames.endKeeping() }
+
 // PreLoginBudget is the memory that all sessions of a hub together may reserve before their login.
 const PreLoginBudget = 16 << 20
 

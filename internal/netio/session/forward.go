@@ -9,7 +9,8 @@ import (
 
 // All output of a link is sent in order, so a question or an advisory waits for the messages before
 // it. A bridge therefore queues only as many messages as the link writes in about forwardTime, and
-// the kernel holds about as many again. The rest of a backlog stays in its queue.
+// the kernel holds about as many again. The rest of a backlog stays in its queue, and a large
+// message is passed in as pieces.
 
 const (
 	// forwardTime is the longest time that writing the budget should take.
@@ -39,14 +40,25 @@ type paceSample struct {
 	wasFull   bool // the budget has held messages back
 }
 
-// Forward is Send for a message that a bridge takes from a backlog. Such a message counts against
-// MayForward instead of Room.
-func (s *Session) Forward(m *message.Message) {
-	if s.pace.Load() == nil {
-		s.pace.Store(s.newPace())
+// Forward is Send for a message that a bridge takes from a backlog, or for a piece of a message.
+// Such a command counts against MayForward instead of Room.
+func (s *Session) Forward(c message.Command) {
+	s.startPace()
+	n, _ := cost(c)
+	s.put(item{kind: commandItem, cmd: c, size: int32(itemBytes + n), class: forwards})
+}
+
+// ForwardBudget returns how many bytes of forwarded messages the link writes in about forwardTime.
+func (s *Session) ForwardBudget() int { return int(s.startPace().budget.Load()) }
+
+// startPace returns the session's pace, and creates it at the first call.
+func (s *Session) startPace() *pace {
+	p := s.pace.Load()
+	if p == nil {
+		p = s.newPace()
+		s.pace.Store(p)
 	}
-	n, _ := cost(m)
-	s.put(item{kind: commandItem, cmd: m, size: int32(itemBytes + n), class: forwards})
+	return p
 }
 
 func (s *Session) newPace() *pace {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"math"
 	"net"
 	"slices"
 	"sync"
@@ -53,6 +54,7 @@ type reservation struct {
 	held, want   int64
 	heldSmall    int64 // the part of held that is from the pool for small frames
 	lastReceived int64 // received at the last check; -1 before the first
+	isKept       bool  // it outlasts batches, for a body that arrives in pieces
 	waited       bool
 	overdrawn    bool          // it is the budget's overdraft
 	granted      chan struct{} // closed when the pending request is granted
@@ -161,7 +163,11 @@ func (b *frameBudget) grantSmall(r *reservation) bool {
 // complete records that the pending request was granted, and wakes the reader.
 func (r *reservation) complete() {
 	r.held += r.want
-	r.want, r.lastReceived = 0, -1
+	r.want = 0
+	// Each piece of a body is a request, so only a wait excuses such a body from the next check.
+	if !r.isKept || r.granted != nil {
+		r.lastReceived = -1
+	}
 	if r.granted != nil {
 		close(r.granted)
 		r.granted = nil
@@ -238,6 +244,27 @@ func (b *frameBudget) arrived(r *reservation) {
 	delete(b.reading, r)
 }
 
+// setKept sets reservation.isKept.
+func (b *frameBudget) setKept(r *reservation, isKept bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.isKept = isKept
+}
+
+// split moves all but kept bytes of a reservation into a new one. It returns nil if there are no
+// others.
+func (b *frameBudget) split(r *reservation, kept int64) *reservation {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r.held <= kept {
+		return nil
+	}
+	rest := &reservation{held: r.held - kept, heldSmall: min(r.heldSmall, r.held-kept)}
+	r.held = kept
+	r.heldSmall -= rest.heldSmall
+	return rest
+}
+
 // release returns a reservation's memory. r may be nil.
 func (b *frameBudget) release(r *reservation) {
 	if r == nil {
@@ -266,6 +293,10 @@ type frameReserver struct {
 	fail       func(error)
 	gate       *Session     // whose FrameGate is asked; may be nil
 	current    *reservation // of the current frame; nil unless it is large
+	// keptBytes is the part of current that belongs to the pieces of a body. The frames that arrive
+	// between the pieces use the same reservation. With a second one, a frame could wait for the
+	// overdraft of its own session, which only later pieces can end.
+	keptBytes int64
 }
 
 // Take implements FrameBudget. It asks the gate after each grant, because the broker may have
@@ -310,12 +341,44 @@ func (b *frameReserver) await(done <-chan struct{}) error {
 	}
 }
 
-// Came implements FrameBudget.
-func (b *frameReserver) Came(n int) { b.current.received.Add(int64(n)) }
+// Came implements FrameBudget. The frames between the pieces of a body are no progress of that body.
+func (b *frameReserver) Came(n int) {
+	if b.keptBytes == 0 {
+		b.current.received.Add(int64(n))
+	}
+}
+
+// keep implements Stream.KeepPieces.
+func (b *frameReserver) keep(total int64) error {
+	if more := total - b.keptBytes; more > 0 {
+		// The body's size is not known yet, so it must not use the pool for small frames.
+		if err := b.Take(int(more), math.MaxInt32); err != nil {
+			return err
+		}
+		b.current.received.Add(more)
+		if b.keptBytes == 0 {
+			b.budget.setKept(b.current, true)
+		}
+	}
+	b.keptBytes = total
+	return nil
+}
+
+// endKeeping implements Stream.ReleasePieces.
+func (b *frameReserver) endKeeping() { b.keptBytes = 0 }
+
+// releaseAll releases the pieces of a body that the end of the session has left incomplete.
+func (b *frameReserver) releaseAll() {
+	b.endKeeping()
+	b.budget.release(b.detach())
+}
 
 // detach returns the reservation of the frame just read, if any. The caller must release it.
 func (b *frameReserver) detach() *reservation {
 	r := b.current
+	if b.keptBytes > 0 {
+		return b.budget.split(r, b.keptBytes)
+	}
 	b.current = nil
 	if r != nil {
 		b.budget.arrived(r)

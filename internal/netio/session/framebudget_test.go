@@ -373,3 +373,35 @@ func TestASlowFrameStaysWhileTheLineMoves(t *testing.T) {
 		}
 	})
 }
+
+func TestABodyInSlowPiecesIsClosedAlthoughOtherFramesPassIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &frameBudget{limit: 10 * mib}
+		slow, gone, failed := newReserver(r)
+		go func() {
+			defer slow.releaseAll()
+			for total := int64(11 * mib); slow.keep(total) == nil && slow.Take(mib, mib) == nil; total++ {
+				slow.Came(mib)
+				r.release(slow.detach())
+				select {
+				case <-gone:
+					return
+				case <-time.After(time.Second):
+				}
+			}
+		}()
+		synctest.Wait()
+		waits, _, _ := newReserver(r)
+		began := time.Now()
+		if err := waits.Take(2*mib, 2*mib); err != nil {
+			t.Fatal(err)
+		}
+		if n := time.Since(began); n > 3*slowCheck || *failed == nil {
+			t.Errorf("waited for %v, and the slow connection's end is %v", n, *failed)
+		}
+		r.release(waits.detach())
+		if r.used != 0 || r.smallUsed != 0 {
+			t.Errorf("left: %+v", r)
+		}
+	})
+}

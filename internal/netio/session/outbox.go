@@ -63,6 +63,8 @@ func cost(c message.Command) (bytes int, of trafficClass) {
 		return commandBytes + c.QueuedBytes(), answers
 	case *message.Message:
 		return messageBytes + len(c.Content) + len(c.Properties), messages
+	case *message.Piece:
+		return commandBytes + len(c.Data), messages
 	case *message.MessageDispatch:
 		if c.Message == nil {
 			return commandBytes, messages

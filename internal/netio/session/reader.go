@@ -29,6 +29,7 @@ const (
 // socket just fit into the smallest stack, of 2 KiB; a few more locals in them would double it.
 func (s *Session) goRead() {
 	if !s.cfg.Group.Go(s.cfg.Name, s.runReader) {
+		s.stream.frames.releaseAll()
 		s.end(ErrStopping)
 	}
 }
@@ -45,6 +46,7 @@ func (s *Session) runReader(context.Context) error {
 	if err == nil {
 		s.goRead()
 	} else {
+		s.stream.frames.releaseAll()
 		s.end(err)
 	}
 	return nil

@@ -99,7 +99,8 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	enc.jakarta = needsJakartaNames(peer.Options)
 	return session.Agreement{
 		Reader: &reader{stream: s, frames: frames, decoder: NewDecoder(peer.Format),
-			frameLimit: offer.FrameLimit, cache: peer.Format.Cache},
+			frameLimit: offer.FrameLimit, cache: peer.Format.Cache,
+			takesPieces: peer.HopwireLevel >= pieceLevel},
 		Encoder: enc, Inactivity: peer.Format.Inactivity, InitialDelay: peer.Format.InitialDelay,
 		ReadTimeout: transport.ReadTimeout(offer.Options.MaxInactivityDuration,
 			peer.Options.MaxInactivityDuration),
@@ -117,6 +118,9 @@ type reader struct {
 	trusted    bool  // frameLimit is in force
 	// undecoded is the rest of the last read, if a batch has ended early. It is valid until the next.
 	undecoded [][]byte
+
+	takesPieces bool
+	body        *partialBody // nil unless a message is arriving in pieces
 
 	// One large frame is allowed before the login: with syncDurableSubs, a bridge of ActiveMQ up to
 	// 5.17 first lists its durable subscribers. The frame is kept and decoded after the login, where
@@ -186,12 +190,26 @@ func (r *reader) noticeLogin() bool {
 func (r *reader) decode(b *session.Batch, frames [][]byte) error {
 	r.undecoded = nil
 	for i := 0; i < len(frames); i++ {
+		if r.takesPieces && frames[i][0] == openwire.TypePartialCommand {
+			// A piece may have to wait for memory, so the commands before it are handled first.
+			if i > 0 {
+				r.undecoded = frames[i:]
+				return nil
+			}
+			if err := r.addPiece(frames[i]); err != nil {
+				return err
+			}
+			continue
+		}
 		c, err := r.decoder.decode(frames[i], b.Acks())
 		if err != nil {
 			return err
 		}
 		switch c := c.(type) {
 		case *message.Message:
+			if r.body != nil && r.body.commandID == c.CommandID {
+				r.joinBody(c)
+			}
 			if i+1 < len(frames) && r.stream.Restrained() {
 				b.Add(c)
 				r.undecoded = frames[i+1:]

@@ -15,6 +15,8 @@
 // its other fields cannot express, such as a string that is empty rather than null. As in ActiveMQ,
 // destination names are cut at "?"; a consumer's options after it are kept separately.
 //
+// Between Hopwire brokers, the reader joins the pieces of a large message (piece.go).
+//
 // # Handshake
 //
 // A connection uses the features that both sides offer. Hopwire offers the loose encoding without

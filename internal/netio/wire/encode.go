@@ -155,6 +155,8 @@ func commandOut(c message.Command) openwire.DataStructure {
 		return &openwire.ShutdownInfo{BaseCommand: headOut(&c.Header)}
 	case *message.FlushCommand:
 		return &openwire.FlushCommand{BaseCommand: headOut(&c.Header)}
+	case *message.Piece:
+		return &openwire.PartialCommand{CommandID: c.CommandID, Data: c.Data}
 	case *message.ControlCommand:
 		return &openwire.ControlCommand{
 			BaseCommand: headOut(&c.Header), Command: c.Command,

@@ -3,8 +3,9 @@
 // a broker acts as a hub or as a spoke ([Neighbours]).
 //
 // A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
-// Commands go in both directions, also on a one-way bridge. They arrive in order, and are lost only
-// when their link closes. Each part applies the link's terms and rights itself.
+// Commands go in both directions, also on a one-way bridge. They are lost only when their link
+// closes, and arrive in order unless their message.Order differs. Each part applies the link's terms
+// and rights itself.
 //
 // The package also answers these questions for all parts, so that none needs a rule of its own:
 //
@@ -44,10 +45,16 @@ type Link struct {
 	liveness
 }
 
-// Send queues a command. It does nothing on a closed link.
-func (l *Link) Send(kind, body string) {
+// Independent is the order of a command that does not concern the messages on its link.
+var Independent = message.Order{IsIndependent: true}
+
+// Send queues a command, which may pass a large message. It does nothing on a closed link.
+func (l *Link) Send(kind, body string) { l.SendInOrder(kind, body, Independent) }
+
+// SendInOrder is Send for a command that must not pass some messages or responses.
+func (l *Link) SendInOrder(kind, body string, order message.Order) {
 	if !l.Closed {
-		l.Out.Send(&message.ControlCommand{Command: network.Level4(kind, body)})
+		l.Out.Send(&message.ControlCommand{Command: network.Level4(kind, body), Order: order})
 	}
 }
 

@@ -3,6 +3,8 @@ package channels
 import (
 	"strings"
 	"unicode/utf8"
+
+	"hopwire/internal/domain/message"
 )
 
 // A long command is sent in parts of at most partBytes, which fit an OpenWire string in any
@@ -13,17 +15,17 @@ const (
 	LastPart  = "."
 )
 
-// SendInParts is Send for a text of any length, which the receiver joins with Parts.
-func (l *Link) SendInParts(kind, text string) {
+// SendInParts is SendInOrder for a text of any length, which the receiver joins with Parts.
+func (l *Link) SendInParts(kind, text string, order message.Order) {
 	for len(text) > partBytes {
 		end := partBytes
 		for !utf8.RuneStart(text[end]) {
 			end--
 		}
-		l.Send(kind, morePart+text[:end])
+		l.SendInOrder(kind, morePart+text[:end], order)
 		text = text[end:]
 	}
-	l.Send(kind, LastPart+text)
+	l.SendInOrder(kind, LastPart+text, order)
 }
 
 // Parts joins the commands of one kind that a link's peer sends with SendInParts.

@@ -10,7 +10,7 @@ import (
 )
 
 // This file has the rule by which all features wait for a peer's answer. An answer may take long,
-// because it follows the messages on its link. So a question waits for as long as any bytes arrive.
+// if it follows the messages on its link. So a question waits for as long as any bytes arrive.
 // A peer that only receives sends keep-alives meanwhile, and an idle peer is asked for one.
 
 const (

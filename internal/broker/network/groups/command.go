@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -34,6 +35,8 @@ type command struct {
 	Markers []uint64 `json:"markers,omitempty"`
 	// HasSameAsked means that the question has the same Asked as the last one on the link.
 	HasSameAsked bool `json:"same,omitempty"`
+
+	answeredQueue string // the Queue of the question that Answer answers; it is not sent
 }
 
 type question struct {
@@ -113,7 +116,13 @@ func (n *neighbour) shares(name string) bool {
 func (t *Table) send(n *neighbour, x command) {
 	x.Clock = t.clock.next()
 	text, _ := json.Marshal(x) // it cannot fail
-	n.SendInParts(commandKind, string(text))
+	// A census must see the queue's messages that were sent before it, and no later ones. Its markers
+	// must also precede the responses that follow them.
+	order := message.Order{IsBarrier: true}
+	if queue := cmp.Or(x.Queue, x.answeredQueue); queue != "" {
+		order.Follows = queueNamed(queue)
+	}
+	n.SendInParts(commandKind, string(text), order)
 }
 
 // SendClock is for a spoke that has a new queue, and has missed its censuses.

@@ -136,7 +136,7 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 		q.Asked = from.askedIn
 	}
 	from.askedIn = q.Asked
-	reply := func(a *answer) { t.send(from, command{ID: x.ID, Answer: a}) }
+	reply := func(a *answer) { t.send(from, command{ID: x.ID, Answer: a, answeredQueue: x.Queue}) }
 	var v *visit
 	if from.shares(x.Queue) && q.Asker != t.Runtime.ID {
 		v = t.visit(x.ID, x.Queue)

@@ -266,7 +266,7 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 		unanswered--
 		incomplete = incomplete || more
 		if n := w.linkTo(from.Peer); n != nil && unanswered == 0 && x.Echo {
-			n.send(&command{Echoed: x.ID, Incomplete: incomplete})
+			n.confirm(x, incomplete)
 		}
 	}
 	if c.State != Ended {

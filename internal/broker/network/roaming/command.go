@@ -98,7 +98,26 @@ func (n *neighbour) send(x *command) { n.sendText(x.encode()) }
 
 func (n *neighbour) sendText(text string) {
 	n.sendUnsent()
-	n.SendInParts(string(n.scope), text)
+	n.SendInParts(string(n.scope), text, channels.Independent)
+}
+
+// sendBehindMessages sends a command that must not pass a large message. Later commands may pass
+// this one, so it must be short enough to need no parts.
+func (n *neighbour) sendBehindMessages(x *command) {
+	n.sendUnsent()
+	n.SendInParts(string(n.scope), x.encode(), message.Order{FollowsAll: true})
+}
+
+// confirm sends the echo of a claim or a notice.
+func (n *neighbour) confirm(x *command, incomplete bool) {
+	echo := &command{Echoed: x.ID, Incomplete: incomplete}
+	isProbe := x.Notice != nil && x.Notice.IsProbe
+	isEnding := x.Claim != nil && x.Claim.Ending != nil
+	if isProbe || isEnding { // both ask whether messages are still on their way
+		n.sendBehindMessages(echo)
+	} else {
+		n.send(echo)
+	}
 }
 
 // pass sends a claim or a note over a link, if it may cross that link.

@@ -186,7 +186,7 @@ func (w *Network) probeAlong(x command, path []message.BrokerID, done func(incom
 		x.ID = w.newID()
 		x.To = path[1:]
 		w.await(&x, []*neighbour{n}, nil, done)
-		n.send(&x)
+		n.sendBehindMessages(&x)
 	}
 }
 
@@ -284,7 +284,7 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	}
 	confirm, unanswered := collect(func(incomplete bool) {
 		if n := w.linkTo(from.Peer); n != nil {
-			n.send(&command{Echoed: x.ID, Incomplete: incomplete})
+			n.confirm(x, incomplete)
 		}
 	})
 	defer confirm(false)

@@ -93,7 +93,7 @@ func (t *Table) settleSoon(a *answers) {
 	a.settling = a.keys.Len()
 	t.Runtime.After(settleDelay, func() {
 		if !a.inDoubt {
-			a.link.Send(kindSettle, strconv.FormatUint(a.round, 10))
+			a.link.SendInOrder(kindSettle, strconv.FormatUint(a.round, 10), behindLoans)
 		}
 	})
 }

@@ -88,6 +88,9 @@ func (b *batch) takes(kind, group string, via []message.BrokerID) bool {
 	return isSame && len(b.keys) < keysPerCommand
 }
 
+// behindLoans is the order of the commands that settle loans.
+var behindLoans = message.Order{Follows: message.AllTopics}
+
 func (l *link) sendBatches() {
 	for _, b := range l.batches {
 		c := keysCommand{Group: b.group, Via: b.via, Keys: joinKeys(b.keys)}
@@ -96,7 +99,8 @@ func (l *link) sendBatches() {
 			c.Via = c.Via[(len(c.Via)+1)/2:]
 			text = encode(c)
 		}
-		l.Send(b.kind, string(text))
+		// A query must not pass the loans that it asks about.
+		l.SendInOrder(b.kind, string(text), behindLoans)
 	}
 	l.batches = nil
 }
