@@ -225,7 +225,7 @@ func TestEveryCommandNamesABrokerInTheSameWayAndSaysWhatItLeavesOut(t *testing.T
 func TestActiveMQAndAnOlderReleaseAreNamedAndTheCommandFails(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	binary := released.Binary(t, released.LastCommit)
+	binary := released.Binary(t, released.Commit060)
 	old := broker.New(t, broker.Hopwire, broker.Options{Name: "old"})
 	old.Become(broker.Hopwire, func() *exec.Cmd {
 		cmd := exec.Command(binary, "start", filepath.Join(old.Dir(), "activemq.xml"))

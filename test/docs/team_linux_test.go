@@ -27,7 +27,7 @@ func (o *operator) workAsATeamBriefly() {
 }
 
 // workAsATeam follows docs/operating/deploy.md and docs/networks/linking.md under load. The folder
-// is that of the last release.
+// was written by release 0.6.0.
 func (o *operator) workAsATeam() {
 	finish := o.startVerify(asApplication, "")
 	o.turnTheCheckOn()
@@ -160,7 +160,7 @@ func (o *operator) lockClientsOutAndRollBack() {
 }
 
 func (o *operator) downgrade() {
-	const version = released.LastVersion
+	const version = "0.6.0"
 	o.prints(`rm -r bob; cp -a prod bob
 		sed -i 's/topic=">" storeLimit=/sendReusedIdToDLQ="false" &/' bob/shared/activemq.xml
 		! hopwire deploy --package hopwire_`+version+`_amd64.deb bob`,
@@ -169,8 +169,8 @@ func (o *operator) downgrade() {
 	versions := `for host in mq1 mq2 mq3; do ssh $host sudo hopwire status --json; done |
 		grep -o '^    "version": .*' | uniq -c`
 	o.prints(versions, `^ *3 +"version": "`+version+`",\n$`)
-	o.prints("hopwire deploy --rollback prod", "installs hopwire 0.7.0 in place of.*3 restarted")
-	o.prints(versions, `^ *3 +"version": "0.7.0",\n$`)
+	o.prints("hopwire deploy --rollback prod", "installs hopwire 0.8.0 in place of.*3 restarted")
+	o.prints(versions, `^ *3 +"version": "0.8.0",\n$`)
 }
 
 func (o *operator) loseTheFolder() {
@@ -234,12 +234,12 @@ func (o *operator) linkSpokes() {
 // The hosts of an earlier release have no record, so the folder must be inferred from their files.
 func TestALostFolderIsRebuiltFromHostsWithoutARecord(t *testing.T) {
 	need.Soak(t)
-	old := released.Binary(t, released.LastCommit)
+	old := released.Binary(t, released.Commit060)
 	o, entered := newOperator(t, "--mesh")
 	if !entered {
 		return
 	}
-	o.installByHand(released.LastVersion, old)
+	o.installByHand("0.6.0", old)
 	o.await("ssh mq1 sudo hopwire status", "mq2.*RUNNING.*mq3.*RUNNING|mq3.*RUNNING.*mq2.*RUNNING")
 	o.shell("mv prod lost")
 	o.section("Rebuild a lost folder")

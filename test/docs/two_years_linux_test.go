@@ -39,13 +39,12 @@ func TestAMeshFollowsTheManualThroughTwoYears(t *testing.T) {
 
 func TestATeamRunsAGroupThroughTwoYears(t *testing.T) {
 	need.Soak(t)
-	followTwoYears(t, "--replicated", released.LastVersion, released.LastCommit,
-		(*operator).workAsATeam)
+	followTwoYears(t, "--replicated", "0.6.0", released.Commit060, (*operator).workAsATeam)
 }
 
 func TestATeamRunsAMeshThroughTwoYears(t *testing.T) {
 	need.Soak(t)
-	followTwoYears(t, "--mesh", released.LastVersion, released.LastCommit, (*operator).workAsATeam)
+	followTwoYears(t, "--mesh", "0.6.0", released.Commit060, (*operator).workAsATeam)
 }
 
 // followTwoYears begins with a cluster of a release. teamwork follows the upgrade, and may be nil.
@@ -61,8 +60,8 @@ func followTwoYears(t *testing.T, kind, version, commit string, teamwork func(*o
 	o.prints("hopwire deploy prod", "created prod/shared.*, 0 restarted")
 	o.prints("hopwire deploy prod", unchanged)
 	o.section("Upgrade")
-	o.prints(asAdmin+"hopwire status --json", `"version": "0.7.0`)
-	o.prints("hopwire deploy --package hopwire_0.7.0_amd64.deb prod", unchanged)
+	o.prints(asAdmin+"hopwire status --json", `"version": "0.8.0`)
+	o.prints("hopwire deploy --package hopwire_0.8.0_amd64.deb prod", unchanged)
 	if teamwork != nil {
 		teamwork(o)
 	}

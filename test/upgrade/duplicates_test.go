@@ -36,7 +36,7 @@ func TestBothVersionsRecogniseEachOthersApplicationIDs(t *testing.T) {
 		p.awaitLink()
 		repeatAll("after each version has opened the other's store")
 
-		// The release may have stored the id for this very forward, so the forward is marked.
+		// Without a fingerprint, the id may have been stored for this very forward, so that is marked.
 		session, leave := connect(t, p.released.URL())
 		defer leave()
 		ctx, orders := deadline(t), client.Queue("orders")
@@ -50,8 +50,9 @@ func TestBothVersionsRecogniseEachOthersApplicationIDs(t *testing.T) {
 			seen++
 			if seen == 1 {
 				must.OK(t, producer.Send(ctx, m))
-			} else if !m.Redelivered() {
-				t.Error("a forward of an id that the release has stored is not marked as redelivered")
+			} else if m.Redelivered() == r.fingerprints {
+				t.Errorf("a forward of an id that the release has stored has the redelivered flag %v",
+					m.Redelivered())
 			}
 		}
 	})

@@ -22,6 +22,7 @@ type release struct {
 	// answersSlaves means that its master answers the requests that a slave passes on.
 	answersSlaves   bool
 	duplicateWindow bool
+	fingerprints    bool // it stores a fingerprint of the message with each id
 
 	attributes string // of <broker>, for one test
 	policy     string // the policy entries, for one test
@@ -30,6 +31,9 @@ type release struct {
 // releases has the last release first.
 var releases = []release{
 	{version: released.LastVersion, commit: released.LastCommit, duplicateWindow: true,
+		fingerprints: true, mqtt: true, devices: true, replication: true, roaming: true,
+		answersSlaves: true},
+	{version: "0.6.0", commit: released.Commit060, duplicateWindow: true,
 		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},
 	{version: "0.5.0", commit: "44652532006dd80956cc796fcc83e17b17fc91ec",
 		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -128,4 +129,13 @@ func TestAFloodOfBrokenLinksHidesNoPause(t *testing.T) {
 			t.Errorf("%d pauses among %d lapses", got, len(l.all))
 		}
 	})
+}
+
+func TestTheLapsesOfAReleaseAreRead(t *testing.T) {
+	got := readLapses("testdata/lapses-1-0.7.0.json")
+	want := []lapse{{Kind: Crash, TimeMs: 1798993533095}, {Kind: Crash, TimeMs: 1798993537825},
+		{Kind: Pause, TimeMs: 1798993546617, Text: "the last pause lasted at least 3s"}}
+	if !slices.Equal(got.Lapses, want) || got.Process == "" {
+		t.Errorf("read %+v, want %+v and the process that was killed", got, want)
+	}
 }

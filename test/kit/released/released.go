@@ -12,11 +12,17 @@ import (
 	"hopwire/test/kit/need"
 )
 
-// The last release. CI builds no other, because each build takes minutes.
+// The last release, and the one before it.
 const (
-	LastVersion = "0.6.0"
-	LastCommit  = "af603d9d1428c67c5845feae9091769a5c172969"
+	LastVersion = "0.7.0"
+	LastCommit  = "f616abbc1b9b11f077c5243064cb00cf346f812c"
+
+	PreviousVersion = "0.6.0"
+	PreviousCommit  = Commit060
 )
+
+// Commit060 is release 0.6.0, the last without deployment records and without --all-brokers.
+const Commit060 = "af603d9d1428c67c5845feae9091769a5c172969"
 
 // building keeps parallel tests from building the same release.
 var building sync.Mutex
