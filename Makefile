@@ -11,7 +11,7 @@ below    = $(filter $(foreach dir,$(1),./$(dir) ./$(dir)/%),$(tested))
 # $(call first,SOME,ALL) moves some packages to the front.
 first    = $(1) $(filter-out $(1),$(2))
 unit     = $(call first,./internal/store/disk ./internal/cli ./client ./test/mesh,$(filter-out ./test/%,$(tested)))
-scripted = $(call below,$(addprefix test/,mainjob network released docs kit))
+scripted = $(call below,$(addprefix test/,mainjob network compat released docs kit))
 system   = $(call first,./test/interop ./test/hostile,$(filter-out $(unit) $(scripted),$(tested)))
 
 # The core packages are those whose tests link no store library and configure no whole broker. The
@@ -59,7 +59,7 @@ slowmarked = $(call marked,$(slowmark),$(filter-out $(slow),$(unit) $(scripted))
 pgo = cmd/hopwire/release.pgo
 
 .PHONY: help build install dist site test test-core test-slow test-unraced test-system test-timed test-all \
-	race lint api console lint-console fmt vuln fuzz sim searches pairings mutants interop unittests soak \
+	race lint api compat console lint-console fmt vuln fuzz sim searches pairings mutants interop unittests soak \
 	soak-short ageing failover devices platforms deps
 
 ldflags = -ldflags "-w -X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)"
@@ -92,7 +92,7 @@ dist:
 # These targets share their flags, so that they compile each package once. Lint runs go vet. Only a
 # debugger reads DWARF, which takes an eighth of the compiler's time.
 busy = test test-core test-slow test-unraced test-system
-shared = $(busy) build install test-timed soak-short ageing interop sim searches fuzz lint api
+shared = $(busy) build install test-timed soak-short ageing interop sim searches fuzz lint api compat
 $(shared): export CGO_ENABLED = 0
 $(shared) race: export GOFLAGS += -trimpath -vet=off -gcflags=all=-dwarf=false
 $(busy) race: export HOPWIRE_BUSY = 1
@@ -144,6 +144,11 @@ lint: api lint-console
 api:
 	go -C tools/apicheck test .
 	go -C tools/apicheck run .
+
+# Plays the scripts of the last two releases, as test-slow does too. WHOLE=1 adds the last release's
+# tests with real clients, against this tree's binary.
+compat: $(if $(WHOLE),build)
+	go test -C test/compat -count 1 -timeout 0 $(if $(WHOLE),-binary '$(CURDIR)/bin/hopwire') $(FLAGS)
 
 # Rebuilds the committed files of the web console, after its types of the API.
 console:

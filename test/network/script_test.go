@@ -21,7 +21,7 @@ func TestNetworkScripts(t *testing.T) {
 			t.Parallel()
 			s := script.New(script.Options{Capture: true})
 			datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
-				out, err := s.Play(commandsOf(d))
+				out, err := s.Play(Commands(d))
 				if err != nil {
 					d.Fatalf(t, "in this block, %v", err)
 				}
@@ -32,16 +32,4 @@ func TestNetworkScripts(t *testing.T) {
 			}
 		})
 	}
-}
-
-// commandsOf reassembles a block, whose first line datadriven has already parsed.
-func commandsOf(d *datadriven.TestData) string {
-	first := []string{d.Cmd}
-	for _, a := range d.CmdArgs {
-		if len(a.Vals) > 0 {
-			a.Key += "=(" + strings.Join(a.Vals, ",") + ")"
-		}
-		first = append(first, a.Key)
-	}
-	return strings.Join(first, " ") + "\n" + d.Input
 }

@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"io"
+	"testing"
+
+	"hopwire/test/interop/broker"
+)
+
+// runMain replaces the function of that name in the clone of a release. It runs the binary.
+func runMain(t *testing.T, args []string, in io.Reader, out, errOut io.Writer) int {
+	cmd := broker.Command(t, args...)
+	cmd.Stdin = in
+	cmd.Stdout = out
+	cmd.Stderr = errOut
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Errorf("%v: %v", args, err)
+	}
+	return cmd.ProcessState.ExitCode()
+}
