@@ -24,6 +24,7 @@ var (
 type busyLink struct {
 	roundTrip time.Duration
 	queues    int  // that share the backlog; 0 is 1
+	large     bool // the messages have 20 MB instead
 	accepted  bool // the backlog is at the accepting end
 	oneWay    bool // each broker has a connector, and the backlog crosses one of them
 	limited   bool // by wireFormat.maxBytesPerSecond instead of the network
@@ -43,6 +44,10 @@ func overBusyLink(c busyLink) trial {
 		}
 		o := l.aim(load.Options{Size: 50_000, Persistent: true, InFlight: 300 / l.shrink,
 			Queues: c.queues, Warm: l.measure}, way...)
+		if c.large {
+			o.Size = 20_000_000 / l.shrink
+			o.InFlight = 3
+		}
 		f := figures{}
 		must.Get(load.Probe(l.step(), o, func() {
 			began, before := time.Now(), link.Passed(direction)

@@ -136,6 +136,8 @@ var groups = []group{
 		{103, "as 100, round trip of 100 ms",
 			new(overBusyLink(busyLink{roundTrip: 100 * time.Millisecond})),
 			[]line{{loginTime, none, none}, {subscribeTime, none, none}, {linkRate, least(18), none}}},
+		{106, "as 100, with messages of 20 MB", new(overBusyLink(busyLink{large: true})),
+			busyLinkLines},
 	}},
 	{name: "latency", rows: []row{
 		{14, "latency of a hop, the mean of two, non-persistent, 1,000/s", hop,
