@@ -22,8 +22,11 @@ var binary = flag.String("binary", "", "run the last release's tests against thi
 // suites are the packages of the last release that are run.
 var suites = []string{"test/protocols", "test/interop/...", "internal/cli"}
 
-// inProcess are the tests that depend on running their commands in the test's own process.
-var inProcess = []string{}
+// inProcess are the tests that reach their commands by a signal to the test's own process.
+var inProcess = []string{
+	"TestACommandThatIsInterruptedSaysInALineWhatItDid",
+	"TestReadingAnEndlessFileCanBeInterruptedAndTimesOut",
+}
 
 func TestTheProgramsOfTheLastReleaseKeepWorking(t *testing.T) {
 	need.Request(t, *binary != "", "make compat WHOLE=1")
@@ -41,7 +44,8 @@ func TestTheProgramsOfTheLastReleaseKeepWorking(t *testing.T) {
 					t.Errorf("%s passes; remove its line from %s", name, differencesFile)
 				case r.action == "pass":
 					passed++
-				case r.action != "skip" && !isListed && !r.hasFailedSubtest:
+				case r.action == "skip", r.action == "pause": // the package's own result reports a crash
+				case !isListed && !r.hasFailedSubtest:
 					t.Errorf("%s\nRestore the release's result. If there is a good reason for the new one,"+
 						" %s needs this line:\n%s %s %s REASON: WHY", &r.output, differencesFile,
 						released.LastVersion, name, noDigest)
