@@ -20,8 +20,9 @@ var failoverURL = regexp.MustCompile(
 
 // goURL matches the URL for Go programs where the output of hopwire init, or a file of it, has one.
 // The Go client of 0.6.0 refuses any further option that the Java client needs.
-var goURL = regexp.MustCompile("(commands use |HOPWIRE_BROKER_URL='|const url = \"|for Go .* as `)" +
-	"failover:\\([^)]*\\)\\?nested.connectionTimeout=2000[\n'\"`]")
+var goURL = regexp.MustCompile(
+	"(commands use |HOPWIRE_BROKER_URL='|const url = \"|for Go .* as `)" +
+		"failover:\\([^)]*\\)\\?nested.connectionTimeout=2000[\n'\"`]")
 
 // expectSoTimeouts checks the URLs for Java in a text, and returns their number.
 func expectSoTimeouts(t *testing.T, where, text string, allowed ...string) int {

@@ -269,7 +269,7 @@ func TestABrokerLeavesItsIDsWhenItStopsOrHandsOver(t *testing.T) {
 	expectIDs(t, worker, "x via c", "y via a", "z via a", "w via b")
 }
 
-// Without --peer-connector, the only links are those of the leaving broker, which exclude all queues.
+// Without --peer-connector, only the leaving broker dials, and its links exclude all queues.
 func TestRepeatsAreDroppedAfterAHandOverOfTheirOriginals(t *testing.T) {
 	t.Parallel()
 	o := broker.Options{Name: "a", Persistent: true, Policy: windowPolicy,
