@@ -120,6 +120,21 @@ func TestCheckMentionsActiveMQUnsubscribeWhereItIsUnsetAndHasAnEffect(t *testing
 	}
 }
 
+func TestCheckMentionsFollowDevicesWhereItIsUnsetAndHasAnEffect(t *testing.T) {
+	t.Parallel()
+	for attribute, want := range map[string]bool{
+		``: true, `followDevices="false"`: false, `followDevices="true"`: false,
+	} {
+		out, code := play(t, "check", simFile(t, "m.xml", `<broker persistent="false">
+			<networkConnectors><networkConnector uri="static:(tcp://hub:1)" networkTTL="2" `+attribute+`/>
+			</networkConnectors><transportConnectors><transportConnector uri="mqtt://127.0.0.1:0"/>
+			</transportConnectors></broker>`))
+		if code != exitDone || strings.Contains(out, "share an id") != want {
+			t.Errorf("with %q: exit code %d, want the note: %v\n%s", attribute, code, want, out)
+		}
+	}
+}
+
 func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 	t.Parallel()
 	type result struct {

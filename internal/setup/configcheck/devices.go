@@ -50,3 +50,20 @@ func (r *Report) reportDevicesStay(c *config.Network) {
 			" retained messages of the other spoke",
 		fix+`; if devices never move, set followDevices="false"`)
 }
+
+// noteSharedIDs says that a client id is one device in the network, which it is not in ActiveMQ. It
+// is a note and no finding, because a file does not show whether two devices share an id.
+func (r *Report) noteSharedIDs() {
+	followsUnasked := func(c *config.Network) bool {
+		return c.FollowDevices == "auto" && c.FollowsDevices()
+	}
+	mayNotExpectIt := func(n *topology.Node) bool {
+		return !n.RoamingClients && slices.ContainsFunc(n.Networks, followsUnasked)
+	}
+	nodes := r.network.Nodes
+	if slices.ContainsFunc(nodes, servesMQTT) && slices.ContainsFunc(nodes, mayNotExpectIt) {
+		r.Notes = append(r.Notes, "Unlike in ActiveMQ, an MQTT client id is one device on all linked"+
+			" brokers.\nIf devices at different sites share an id and a user, they take the session from"+
+			" each other.\n"+`Set followDevices="false" on the network connectors between such sites.`)
+	}
+}

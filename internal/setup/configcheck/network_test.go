@@ -254,7 +254,7 @@ func TestEachNetworkRuleNamesItsPlaceAndNoOtherFires(t *testing.T) {
 }
 
 func TestEveryNetworkGetsTheNoteOnMixedNetworks(t *testing.T) {
-	devices := a(to("old", duplex))
+	devices := a(to("old", duplex+` followDevices="true"`))
 	devices.inside = `<transportConnectors><transportConnector uri="tcp://127.0.0.1:61616"/>` +
 		`<transportConnector uri="mqtt://127.0.0.1:1883"/></transportConnectors>`
 	for _, test := range []struct {

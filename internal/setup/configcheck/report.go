@@ -63,6 +63,7 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 	}
 	r.checkClients()
 	r.noteMixedNetwork()
+	r.noteSharedIDs()
 	r.noteMapping()
 	r.noteUnsubscribe()
 	sortFindings(r.Findings, files)

@@ -25,6 +25,8 @@ type Device struct {
 	heard   time.Duration // of the last packet; monotonic
 	streak  takeoverStreak
 	probe   *probe // of the current connection, or nil
+	// twin is the broker of another device with this client id, or "" if none is known.
+	twin message.BrokerID
 }
 
 // Expiry returns for how many seconds the session outlives its connection.
@@ -48,6 +50,7 @@ func (s *Device) SubscriptionCount() int { return len(s.subscriptions) }
 // Subscribe adds a subscription. It may replace one with the same filter, provided that the old one
 // has the same Durable and Queue or has neither.
 func (s *Device) Subscribe(sub *Subscription) {
+	s.noteSite(sub)
 	if s.subscribe(sub) {
 		s.takeNeighboursBacklog(sub.Filter)
 	}
@@ -197,6 +200,10 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	inNetwork := s.t.network.Joined() || s.header.Merged != 0
 	if inNetwork && s.hasQoS2() {
 		s.PacketIDs.scatter()
+	}
+	// With Session Present, a device that has only seen its twin's session might never subscribe.
+	if len(s.twinsFilters()) > 0 && !s.hasSubscribedHere() {
+		return false
 	}
 	// If the latest offer is taken, its successor cannot be reached. The client must then forget the
 	// packet ids that are not known here, and repeat the subscriptions that it has made there.

@@ -58,6 +58,10 @@ func (t *table) onNote(n *note, from roaming.Route) (valid bool) {
 	case s == nil && cl == nil:
 	case n.Apart:
 		t.setApart(n.ClientID)
+		if s != nil {
+			asDevice(s).twin = from.Broker()
+			asDevice(s).partFromTwin()
+		}
 	case n.Offer != nil:
 		n.Offer.from = from
 		t.onOffer(n.Offer, cl, s)

@@ -92,6 +92,8 @@ type Subscription struct {
 	Made roaming.Stamp `json:"made,omitempty"`
 	// Presumed, if not 0, is the stamp of a listing that is the only evidence of the subscription.
 	Presumed roaming.Stamp `json:"presumed,omitempty"`
+	// Sites are the latest brokers on which an MQTT client has subscribed to Filter; see twins.go.
+	Sites []site `json:"sites,omitempty"`
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while the client

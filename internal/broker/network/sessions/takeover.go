@@ -171,6 +171,7 @@ func (s *session) adopt(offered *Subscription) *Subscription {
 	if old != nil {
 		sub.Stamp = max(sub.Stamp, old.Stamp)
 		sub.Presumed = min(sub.Presumed, old.Presumed)
+		sub.Sites = joinSites(old.Sites, sub.Sites...)
 	}
 	s.set(sub)
 	return s.subscriptions[sub.Filter]

@@ -1,9 +1,11 @@
 package sessions
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
@@ -13,6 +15,9 @@ import (
 // same, except that its old connections are dead. So a suspicion only starts a probe: a PUBREL,
 // which every client answers. An answer proves that the old connection is alive although a newer
 // one exists.
+//
+// By then the twins have taken the session from each other, so both sessions have the filters of
+// both devices. Each subscription lists the brokers on which it was made, which tells them apart.
 
 const (
 	// Twins are suspected when two brokers take a client id from each other's open connection
@@ -26,6 +31,11 @@ const (
 	apartTime = 24 * time.Hour
 	// maxTwins limits table.twins.
 	maxTwins = 100_000
+	// maxSites limits Subscription.Sites.
+	maxSites = 8
+	// subscribeTime is how long a device is given to subscribe to all of its filters again, so that
+	// none of them loses its backlog by being taken for the twin's.
+	subscribeTime = 5 * time.Second
 )
 
 // takeoverStreak counts the takeovers in a row between this broker and one rival.
@@ -47,6 +57,7 @@ func streakOf(offers []*offer) (streak takeoverStreak) {
 // probe asks whether a connection is alive.
 type probe struct {
 	id      uint16
+	rival   message.BrokerID
 	timer   loop.Timer // nil once the probe has ended
 	waiting []func()   // the claims that have raised the suspicion
 }
@@ -79,6 +90,7 @@ func (s *Device) nextRound(by roaming.Route) int {
 func (s *Device) probeForTwin(c *roaming.Claim, from roaming.Route, answered func()) {
 	if s.probe == nil {
 		s.startProbe(c)
+		s.probe.rival = from.Broker()
 	}
 	s.probe.waiting = append(s.probe.waiting, func() {
 		if s.t.isApart(c.ClientID) {
@@ -118,7 +130,9 @@ func (s *Device) Completed(id uint16) {
 	}
 	loop.Stop(&p.timer)
 	s.t.setApart(s.header.ClientID)
+	s.twin = p.rival
 	s.t.rt.Soon(p.end)
+	s.t.rt.Soon(s.partFromTwin)
 }
 
 func (t *table) isApart(clientID string) bool {
@@ -143,4 +157,69 @@ func (t *table) setApart(clientID string) {
 		Text: "MQTT client id " + clientID + " seems to belong to different devices on this broker and" +
 			" on another, so for a day its session follows neither; give each device its own id, or set" +
 			` followDevices="false" on the network connector`})
+}
+
+// site stands for a broker. It is a checksum of the broker's id, which keeps a subscription small.
+type site uint32
+
+func siteOf(broker message.BrokerID) site { return site(audit.Checksum([]byte(broker))) }
+
+// joinSites returns a new list with the latest maxSites of two lists, oldest first.
+func joinSites(older []site, newer ...site) []site {
+	all := slices.DeleteFunc(slices.Clone(older), func(x site) bool {
+		return slices.Contains(newer, x)
+	})
+	all = append(all, newer...)
+	return all[max(0, len(all)-maxSites):]
+}
+
+// noteSite records in a subscription that the client has just made it on this broker.
+func (s *Device) noteSite(sub *Subscription) {
+	if s.header.Expiry == 0 { // such a session never moves
+		return
+	}
+	var before []site
+	if old := s.subscriptions[sub.Filter]; old != nil {
+		before = old.Sites
+	}
+	sub.Sites = joinSites(before, siteOf(s.t.rt.ID))
+	if s.twin != "" {
+		s.t.rt.After(subscribeTime, s.partFromTwin)
+	}
+}
+
+// twinsFilters returns the subscriptions that have been made only on the broker of the twin.
+func (s *Device) twinsFilters() []*Subscription {
+	if s.twin == "" || !s.t.isApart(s.header.ClientID) {
+		return nil
+	}
+	return slices.DeleteFunc(s.Subscriptions(), func(sub *Subscription) bool {
+		return !slices.Equal(sub.Sites, []site{siteOf(s.twin)})
+	})
+}
+
+// hasSubscribedHere reports whether the client has made any of its subscriptions on this broker.
+func (s *Device) hasSubscribedHere() bool {
+	return slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool {
+		return slices.Contains(sub.Sites, siteOf(s.t.rt.ID))
+	})
+}
+
+// partFromTwin ends the subscriptions that the twin has made.
+//
+// If the client has made none on this broker, it may have made those itself before it moved here,
+// so they stay. The client is disconnected instead, and its next CONNACK asks it to subscribe.
+func (s *Device) partFromTwin() {
+	foreign := s.twinsFilters()
+	switch {
+	case s.t.byClientID[s.header.ClientID] != s.session || s.t.rt.Stopping() || len(foreign) == 0:
+	case s.hasSubscribedHere():
+		for _, sub := range foreign {
+			s.revoke(sub, false)
+		}
+	case s.conn != nil:
+		s.DropWill()
+		s.conn.CloseFor(message.LinkStolen, "client "+s.header.ClientID+" must subscribe again,"+
+			" because a device on another broker has the same client id (followDevices)")
+	}
 }
