@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hopwire/internal/setup/configcheck"
+	"hopwire/test/kit/must"
 )
 
 const loopbackListener = `<transportConnectors>
@@ -135,11 +138,58 @@ func TestCheckMentionsFollowDevicesWhereItIsUnsetAndHasAnEffect(t *testing.T) {
 	}
 }
 
+func TestCheckSuggestsEachEditUntilItIsMade(t *testing.T) {
+	t.Parallel()
+	files := star(t, `networkTTL="1" dynamicOnly="true" alwaysSyncSend="false"`)
+	args := append([]string{"check", "--one-hop"}, files...)
+	editAll := func(old, text string) {
+		for _, file := range files {
+			content := string(must.Get(os.ReadFile(file))(t))
+			must.OK(t, os.WriteFile(file, []byte(strings.Replace(content, old, text, 1)), 0o600))
+		}
+	}
+	suggested := func() string {
+		out, code := play(t, append(args, "--json")...)
+		var r struct{ Suggestions []configcheck.Suggestion }
+		if err := json.Unmarshal([]byte(out), &r); err != nil || code != exitDone {
+			t.Fatalf("exit code %d, %v:\n%s", code, err, out)
+		}
+		var settings []string
+		for _, s := range r.Suggestions {
+			settings = append(settings, s.Setting)
+		}
+		return strings.Join(settings, " ")
+	}
+	editAll("<transportConnectors>", `<destinationPolicy><policyMap><policyEntries>
+		<policyEntry queue=">"><networkBridgeFilterFactory><conditionalNetworkBridgeFilterFactory/>
+		</networkBridgeFilterFactory></policyEntry></policyEntries></policyMap></destinationPolicy>
+		<transportConnectors>`)
+	expect(t, exitDone, `stronger guarantees:\n 1. On hub, north, south: set roamingClients[^\n]*\n`+
+		`    Effect: [^\n]+\n    Price: [^\n]+\n 2. On north, south: .*\nserved\n\z`, args...)
+	for _, step := range []struct{ old, text, want string }{
+		{"", "", "roamingClients routing replayWhenNoConsumers dynamicOnly alwaysSyncSend" +
+			" inDoubtTimeout duplicateWindow"},
+		{"<broker ", `<broker roamingClients="true" `,
+			"routing replayWhenNoConsumers dynamicOnly alwaysSyncSend inDoubtTimeout duplicateWindow"},
+		{`networkTTL="1" dynamicOnly="true" alwaysSyncSend="false"`,
+			`routing="true" inDoubtTimeout="never"`, "replayWhenNoConsumers duplicateWindow"},
+		{"FilterFactory/>", `FilterFactory replayWhenNoConsumers="true"/>`, "duplicateWindow"},
+		{`queue=">"`, `queue=">" duplicateWindow="600000"`, "sendReusedIdToDLQ deliverCopiedIds"},
+		{`queue=">"`, `queue=">" deliverCopiedIds="false" sendReusedIdToDLQ="false"`, ""},
+	} {
+		editAll(step.old, step.text)
+		if got := suggested(); got != step.want {
+			t.Errorf("with %s, the suggestions are %q, want %q", step.text, got, step.want)
+		}
+	}
+}
+
 func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 	t.Parallel()
 	type result struct {
 		Verdict        string
 		Notes          []string
+		Suggestions    []configcheck.Suggestion
 		Files          []struct{ File, Broker, Verdict string }
 		NewlyReachable []struct {
 			From string

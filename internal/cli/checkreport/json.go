@@ -13,12 +13,13 @@ import (
 // docs/start/configuration.md lists them. Lists are never null.
 
 type report struct {
-	Verdict        configcheck.Verdict `json:"verdict"`
-	Files          []file              `json:"files"`
-	Findings       []finding           `json:"findings"`
-	NewlyReachable []configcheck.Reach `json:"newlyReachable"`
-	Notes          []string            `json:"notes"`
-	Production     *production         `json:"production,omitempty"`
+	Verdict        configcheck.Verdict      `json:"verdict"`
+	Files          []file                   `json:"files"`
+	Findings       []finding                `json:"findings"`
+	NewlyReachable []configcheck.Reach      `json:"newlyReachable"`
+	Notes          []string                 `json:"notes"`
+	Suggestions    []configcheck.Suggestion `json:"suggestions,omitempty"`
+	Production     *production              `json:"production,omitempty"`
 }
 
 type production struct {
@@ -68,7 +69,7 @@ type hop struct {
 func reportJSON(r *configcheck.Report, o Options) report {
 	out := report{Verdict: r.Verdict(), Findings: findingsJSON(o.shown(r.Findings)),
 		NewlyReachable: append([]configcheck.Reach{}, r.NewReach...),
-		Notes:          append([]string{}, r.Notes...)}
+		Notes:          append([]string{}, r.Notes...), Suggestions: r.Suggestions}
 	if r.Production != nil {
 		out.Production = &production{Ready: r.IsReady(), Items: r.Production}
 	}

@@ -61,12 +61,26 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 			prefix = "    "
 		}
 	}
+	printSuggestions(w, r.Suggestions)
 	terminal.Fprintln(w, summary(r.Findings, o))
 	_, err := terminal.Fprintln(w, r.Verdict())
 	if err != nil || r.Production == nil {
 		return err
 	}
 	return printProduction(w, r)
+}
+
+func printSuggestions(w io.Writer, all []configcheck.Suggestion) {
+	if len(all) == 0 {
+		return
+	}
+	terminal.Fprintln(w)
+	terminal.Fprintln(w, "These optional edits would give stronger guarantees:")
+	for i, s := range all {
+		terminal.Fprintf(w, "%2d. On %s: %s.\n", i+1, s.BrokerList(), s.Edit)
+		terminal.Fprintf(w, "    Effect: %s.\n    Price: %s.\n", s.Effect, s.Price)
+	}
+	terminal.Fprintln(w)
 }
 
 // printProduction prints the checklist and, as the last line, its verdict.

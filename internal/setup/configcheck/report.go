@@ -23,6 +23,8 @@ type Report struct {
 	NewReach []Reach
 	// Notes are paragraphs about what the files cannot show. They do not affect the verdict.
 	Notes []string
+	// Suggestions do not affect the verdict either.
+	Suggestions []Suggestion
 	// Production is the checklist, after CheckProduction.
 	Production []Item
 	// Tolerated counts the risks that would have failed the checklist if it had been strict.
@@ -66,6 +68,7 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 	r.noteSharedIDs()
 	r.noteMapping()
 	r.noteUnsubscribe()
+	r.suggest()
 	sortFindings(r.Findings, files)
 	return r, nil
 }
