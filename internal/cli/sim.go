@@ -166,15 +166,20 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 		printLines(out, search.Script(c.From).String())
 		return nil
 	}
+	verdict := "all guarantees held: no message was stuck, lost, duplicated or looping"
 	if c.Topology {
 		if err := c.printNetwork(out, search.Given); err != nil {
 			return err
+		}
+		if withGaps := printRoutes(out, search.Given); len(withGaps) > 0 {
+			verdict = "all guarantees held where there is a route; the pairs of brokers with \"no route\"" +
+				" above were skipped, for " + strings.Join(withGaps, ", ")
 		}
 	}
 	if search.Mesh != nil {
 		terminal.Fprintln(out, "durable subscribers move between the brokers in every second run")
 	} else if cannotMove != nil {
-		terminal.Fprintf(out, "durable subscribers are left out: %v\n", cannotMove)
+		terminal.Fprintf(out, "moving durable subscribers are left out: %v\n", cannotMove)
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(generate.GCPercent))
 	began := time.Now()
@@ -194,8 +199,7 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 	case len(r.Findings) > 0:
 		return errBroken
 	case ctx.Err() == nil:
-		terminal.Fprintln(out,
-			"all guarantees held: no message was stuck, lost, duplicated or looping")
+		terminal.Fprintln(out, verdict)
 	}
 	return ctx.Err()
 }
@@ -232,14 +236,32 @@ func (c *simCommand) printNetwork(out io.Writer, t *generate.Topology) error {
 		return command.UsageError("no connector leads to one of these brokers; name the broker of an" +
 			" address with --host HOST=BROKER")
 	}
-	for _, q := range t.Queues {
-		if gaps := t.Gaps(q); len(gaps) > 0 {
-			terminal.Fprintf(out, "queue %s: no route %s\n", q, strings.Join(gaps, "; "))
+	return nil
+}
+
+// printRoutes prints between which brokers each destination has no route. It returns the
+// destinations that have such a gap.
+func printRoutes(out io.Writer, t *generate.Topology) (withGaps []string) {
+	survey := func(label string, d message.Destination) {
+		if gaps := t.Gaps(d); len(gaps) > 0 {
+			terminal.Fprintf(out, "%s: no route %s\n", label, strings.Join(gaps, "; "))
+			withGaps = append(withGaps, label)
 		} else {
-			terminal.Fprintf(out, "queue %s: every broker can forward to every other\n", q)
+			terminal.Fprintf(out, "%s: every broker can forward to every other\n", label)
 		}
 	}
-	return nil
+	for _, name := range t.Queues {
+		survey("queue "+name, message.Destination{Kind: message.Queue, Name: name})
+	}
+	for _, name := range t.Topics {
+		survey("topic "+name, message.Destination{Kind: message.Topic, Name: name})
+	}
+	if len(t.Topics) == 0 {
+		terminal.Fprintln(out, "topics are left out: the files make all of them virtual")
+	} else if t.WithoutDurables != "" {
+		terminal.Fprintln(out, "durable subscribers are left out:", t.WithoutDurables)
+	}
+	return withGaps
 }
 
 // strandedFixes has advice for each reason for which messages are stranded.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,7 +70,24 @@ func TestSimWithOneHopKeepsSpokesApart(t *testing.T) {
 	files := strings.Join(star(t, ""), " ")
 	simulate(t, "--seeds 1 --allow-stranded --topology "+files, exitDone, "any: every broker can")
 	simulate(t, "--seeds 1 --allow-stranded --one-hop --topology "+files, exitDone,
-		"queue any: no route from south to north; from north to south")
+		"queue any: no route from south to north; from north to south",
+		"topic any: no route from south to north; from north to south",
+		"durable subscribers are left out: broker hub has no store",
+		"above were skipped, for queue any, topic any\n")
+}
+
+func TestSimTriesTheTopicsOfTheFilesWithDurableSubscribers(t *testing.T) {
+	t.Parallel()
+	const files = " --topology ../../examples/pair/a.xml ../../examples/pair/b.xml"
+	var stories string
+	for seed := 1; seed <= 30; seed++ {
+		stories += simulate(t, fmt.Sprint("--story --from ", seed, files), exitDone)
+	}
+	for _, want := range []string{"topic://any as N0", "topic://any as D0 durable=s"} {
+		if !strings.Contains(stories, want) {
+			t.Errorf("no run has %q", want)
+		}
+	}
 }
 
 func TestSimAsksForTheBrokerOfAnUnclearAddress(t *testing.T) {

@@ -17,9 +17,10 @@ func (g *generator) applications() {
 		g.consumer("C"+strconv.Itoa(i), from)
 	}
 	if g.has(Topics) {
-		g.targets = append(g.targets, "topic://NEWS")
-		g.consumer("N0", "topic://NEWS")
-		g.consumer("N1", pick(g.dice, "topic://NEWS", "topic://T"))
+		news := g.topic("NEWS")
+		g.targets = append(g.targets, news)
+		g.consumer("N0", news)
+		g.consumer("N1", pick(g.dice, news, g.topic("T")))
 		if g.has(Wildcards) {
 			g.consumer("N2", "topic://*")
 		}
@@ -70,7 +71,7 @@ func (g *generator) fanOut(prefix, target string, queues ...string) {
 
 // durables generates durable subscribers, each of which comes and goes on one broker.
 func (g *generator) durables() {
-	const topic = "topic://T"
+	topic := g.topic("T")
 	g.targets, g.kept = append(g.targets, topic), append(g.kept, topic)
 	for i := range 1 + g.IntN(2) {
 		name := "D" + strconv.Itoa(i)

@@ -206,8 +206,13 @@ func (p *Plan) reconcile() {
 	if p.Given != nil {
 		// The files may set a time to live, which needs right clocks.
 		p.WrongClocks = false
-		p.Features &^= Locks | Wildcards | Topics | Durables | VirtualTopics | Composites |
-			VirtualDemand | Requests
+		p.Features &^= Locks | Wildcards | VirtualTopics | Composites | VirtualDemand | Requests
+		if len(p.Given.Topics) == 0 || p.Mesh != nil { // a mesh's run has subscribers of its own
+			p.Features &^= Topics | Durables
+		}
+		if p.Given.WithoutDurables != "" {
+			p.Features &^= Durables
+		}
 	}
 }
 

@@ -20,6 +20,10 @@ type Topology struct {
 	World *sim.World
 	// Queues are the queues that the applications use.
 	Queues []string
+	// Topics are the topics that the applications use.
+	Topics []string
+	// WithoutDurables says why the runs have no durable subscribers of Topics, or is "".
+	WithoutDurables string
 	// Strands accepts messages that the configuration lets reach a dead end.
 	Strands bool
 
@@ -62,15 +66,43 @@ func NewTopology(files []string, hosts map[string]string, o script.Options) (*To
 	if _, err := s.Play("world trusted\n" + t.brokers.String()); err != nil {
 		return nil, err
 	}
-	t.World, t.Queues = s.World(), queuesOf(brokers)
+	t.World = s.World()
+	t.Queues = namesOf(message.Queue, brokers)
+	t.Topics = namesOf(message.Topic, brokers)
+	t.WithoutDurables = whyNoDurables(brokers)
 	return t, nil
 }
 
-// queuesOf returns one queue for each name and pattern in the connectors and policies, plus one
-// called "any". Composite queues are left out, because their filters decide where a message goes.
-func queuesOf(brokers []*config.Broker) (queues []string) {
-	named := []message.Destination{{Kind: message.Queue, Name: ">"}}
-	var composites []policy.Composite
+// whyNoDurables names a setting with which a durable subscriber is meant to miss messages.
+func whyNoDurables(brokers []*config.Broker) string {
+	isStatic := func(n *config.Network) bool { return n.StaticBridge }
+	for _, b := range brokers {
+		var why string
+		switch {
+		case b.Persistence.Memory:
+			why = "has no store"
+		case b.RejectDurableConsumers:
+			why = "rejects them"
+		case b.OfflineDurableTimeout > 0:
+			why = "has an offlineDurableSubscriberTimeout"
+		case slices.ContainsFunc(b.Networks, func(n *config.Network) bool { return n.DynamicOnly }):
+			why = "has a connector with dynamicOnly"
+		case !b.AdvisorySupport, slices.ContainsFunc(b.Networks, isStatic):
+			why = "has a static bridge or no advisories, so a link does not learn of them"
+		default:
+			continue
+		}
+		return "broker " + b.Name + " " + why
+	}
+	return ""
+}
+
+// namesOf returns one queue or topic for each name and pattern in the connectors and policies, plus
+// one called "any". It leaves out advisory topics, and the virtual destinations, whose rules decide
+// where a message goes.
+func namesOf(kind message.Kind, brokers []*config.Broker) (names []string) {
+	named := []message.Destination{{Kind: kind, Name: ">"}}
+	var virtual policy.List
 	for _, b := range brokers {
 		for _, n := range b.Networks {
 			named = append(named, config.Patterns(slices.Concat(n.Dynamic, n.Static, n.Excluded))...)
@@ -78,20 +110,24 @@ func queuesOf(brokers []*config.Broker) (queues []string) {
 		for _, e := range b.Policy.Entries {
 			named = append(named, e.Destination)
 		}
-		composites = append(composites, b.Virtual.Composites...)
+		for _, c := range b.Virtual.Composites {
+			virtual = append(virtual, c.Name)
+		}
+		for _, v := range b.Virtual.Topics {
+			virtual = append(virtual, message.Destination{Kind: message.Topic, Name: v.Name})
+		}
 	}
 	concrete := strings.NewReplacer("*", "any", ">", "any")
 	for _, d := range named {
 		for name := range strings.SplitSeq(concrete.Replace(d.Name), ",") {
 			d.Name = strings.TrimSpace(name)
-			if d.Kind == message.Queue && Usable(d.Name) && !slices.ContainsFunc(composites,
-				func(c policy.Composite) bool { return policy.Matches(c.Name, d) }) {
-				queues = append(queues, d.Name)
+			if d.Kind == kind && Usable(d.Name) && !d.IsAdvisory() && !virtual.Matches(d) {
+				names = append(names, d.Name)
 			}
 		}
 	}
-	slices.Sort(queues)
-	return slices.Compact(queues)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Usable reports whether a name denotes a single queue and is a valid word in a script.
@@ -114,11 +150,19 @@ func (t *Topology) addTo(to *generator) {
 	to.targets, to.ending = to.queues, when(!t.Strands, "all")
 }
 
-// Gaps lists the brokers from which a queue's messages do not all reach its only consumer, even
-// without faults, as in "from a, b to c".
-func (t *Topology) Gaps(queue string) (gaps []string) {
+// topic returns the topic for the applications that use name in a generated network.
+func (g *generator) topic(name string) string {
+	if g.Given != nil {
+		name = pick(g.dice, g.Given.Topics...)
+	}
+	return "topic://" + name
+}
+
+// Gaps lists the brokers from which a destination's messages do not all reach its only consumer,
+// even without faults, as in "from a, b to c".
+func (t *Topology) Gaps(d message.Destination) (gaps []string) {
 	for _, to := range t.World.Nodes() {
-		ways := check.Survey(t.World, message.Destination{Kind: message.Queue, Name: queue}, to.Name())
+		ways := check.Survey(t.World, d, to.Name())
 		maps.DeleteFunc(ways, func(_ string, open bool) bool { return open })
 		if len(ways) > 0 {
 			gaps = append(gaps, "from "+strings.Join(slices.Sorted(maps.Keys(ways)), ", ")+" to "+to.Name())
