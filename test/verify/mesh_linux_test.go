@@ -176,7 +176,7 @@ func TestAMeshLosesNothingDuringMaintenance(t *testing.T) {
 		{"another host comes and dies", m.addAndLose},
 	}
 	// The files of hopwire init have no duplicateWindow.
-	m.start(slices.DeleteFunc(verify.Applications(), func(name string) bool {
+	m.start(slices.DeleteFunc(verify.DefaultApplications(), func(name string) bool {
 		return name == verify.Outbox
 	})...)
 	until := time.Now().Add(need.SoakTime(t))

@@ -87,6 +87,29 @@ func TestATriangleWithoutFaultsPasses(t *testing.T) {
 	}
 }
 
+func TestNonDurableSubscribersOfATriangleMissNothingWithoutFaults(t *testing.T) {
+	s, _, _, _ := steadyTriangle(t, "")
+	s.start(verify.Topic)
+	report := s.finish()
+	expectVerdict(t, report, verify.Passed)
+	if len(report.Findings) > 0 {
+		t.Errorf("findings = %+v, want none", report.Findings)
+	}
+}
+
+func TestItReportsWhatNonDurableSubscribersMissBetweenBrokers(t *testing.T) {
+	s, _, _, _ := steadyTriangle(t, "")
+	s.options.DrainWait = 2 * time.Second
+	s.start(verify.Topic)
+	for _, n := range s.nodes {
+		n.inbound.Cut()
+	}
+	s.await("missing messages", 30, func(p verify.Progress) int { return p.Missing })
+	report := s.finish()
+	expectVerdict(t, report, verify.Failed)
+	expectFinding(t, report, "lost", "PUBLICATION_LOST")
+}
+
 func TestATriangleGoesOnWithoutABrokerThatNeverReturns(t *testing.T) {
 	t.Parallel()
 	s := triangle(t, "")

@@ -187,7 +187,7 @@ func (s *site) start(only ...string) {
 	})
 	s.t.Cleanup(func() { s.finish() })
 	if only == nil {
-		only = verify.Applications()
+		only = verify.DefaultApplications()
 	}
 	if running := run.Progress(); len(running) != len(only) {
 		s.t.Fatalf("running applications = %v, want %v", running, only)

@@ -47,7 +47,7 @@ var flagHelp = map[string]string{
 	"verifyRedeploy": "The mean time after which a client closes and connects anew; 0 is never.",
 	"verifyWait":     "At the end, give up on missing messages when none has arrived for this long.",
 	"verifyOnly": "Run only these: queue, transactions, groups, requests, durable, virtual-topic," +
-		" scheduled, outbox.",
+		" scheduled, outbox, topic. Default: all but topic.",
 
 	"tlsTrust": "For ssl://, the trusted certificates: JKS, PKCS#12 or PEM. Default: the system's." +
 		" Alias: --ca.",

@@ -229,6 +229,8 @@ func (a *application) progress() Progress {
 // missesMessages reports whether a confirmed message, a reply or the rest of a transaction is due.
 func (a *application) missesMessages() bool {
 	switch {
+	case a.name == Topic && a.run.brokers.hadOutage(a.run.began, time.Now()):
+		return false // what its subscribers have missed never comes
 	case a.progress().Missing > 0:
 		return true
 	case a.replies != nil:

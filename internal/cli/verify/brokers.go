@@ -90,6 +90,15 @@ func (b *brokers) url(addresses ...string) string {
 	return "failover:(" + strings.Join(addresses, ",") + ")?" + b.query
 }
 
+// urlFrom returns the failover: URL of all addresses. It begins with home, or at random for "".
+func (b *brokers) urlFrom(home string) string {
+	i := slices.Index(b.addresses, home)
+	if i < 0 {
+		return b.url(b.addresses...)
+	}
+	return b.url(slices.Concat(b.addresses[i:], b.addresses[:i])...) + "&randomize=false"
+}
+
 // visit connects to an address, and does not wait for a broker that is down.
 func (b *brokers) visit(ctx context.Context, url, clientID string) (*client.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.o.ProbeWait)

@@ -57,6 +57,11 @@ var (
 		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
 			" a backlog or gets messages again.",
 		Fix: setRoaming}
+	publicationLost = &Cause{Code: "PUBLICATION_LOST", Promise: "no loss",
+		Text: "A topic's message never reached a connected subscriber, although no client lost its" +
+			" connection.",
+		Fix: "Check that no link was down during the run, and that no pendingMessageLimitStrategy" +
+			` applies. If bridges with a TTL form a loop, try routing="true" in place of the TTL.`}
 	replyRefused = &Cause{Code: "REPLY_REFUSED", Promise: "replies",
 		Text: "A broker refused a reply, although the requester and its temporary queue were there.",
 		Fix:  "Reply to an ordinary queue."}
@@ -91,6 +96,10 @@ var (
 			" link had broken.",
 		Fix: `Where the order matters, use message groups, and in Hopwire roamingClients="true". Or` +
 			" keep producer and consumers on the brokers of one store."}
+	publishedInOutage = &Cause{Code: "PUBLISHED_IN_OUTAGE",
+		Text: "A broker or a connection went away at about the time of a publication. A topic keeps" +
+			" nothing for a non-durable subscriber through that.",
+		Fix: "Use a durable subscription, or a virtual topic."}
 	replyInOutage = &Cause{Code: "REPLY_IN_OUTAGE",
 		Text: "A broker or a connection went away before the reply arrived. A temporary queue keeps" +
 			" nothing through that.",
@@ -119,6 +128,13 @@ type circumstances struct {
 const noticeTime = time.Minute
 
 func (c circumstances) causeOf(a ledger.Anomaly) *Cause {
+	if c.application == Topic && a.Kind == ledger.Lost {
+		// After an outage, the bridges and the subscriptions need time to come back.
+		if c.hadOutage(a.Sent.Add(-noticeTime), a.Sent.Add(noticeTime)) {
+			return publishedInOutage
+		}
+		return publicationLost
+	}
 	isUndelivered := a.Missing || a.Kind == ledger.Stuck
 	if (a.Missing && c.brokerAway) || (isUndelivered && c.wasCutOff) {
 		return brokerAway

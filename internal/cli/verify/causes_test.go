@@ -22,6 +22,9 @@ func TestOnlyTheExceptionsOfTheGuaranteesAreAllowed(t *testing.T) {
 	}{
 		{Queue, anomaly{Kind: ledger.Lost, Missing: true, Resent: true}, lost, lost},
 		{Durable, anomaly{Kind: ledger.Lost, Missing: true}, lost, lost},
+		{Topic, anomaly{Kind: ledger.Lost, Sent: later}, publishedInOutage, publishedInOutage},
+		{Topic, anomaly{Kind: ledger.Lost, Sent: later.Add(time.Hour)},
+			publicationLost, publicationLost},
 		{Queue, anomaly{Kind: ledger.Stuck}, stuck, stuck},
 		{Durable, anomaly{Kind: ledger.Stuck}, stuck, subscriberMoved},
 		{Queue, anomaly{Kind: marked, Sent: outage, Time: later}, redelivered, redelivered},

@@ -56,7 +56,7 @@ func (c *cleanup) leave(what, broker string, why error) {
 }
 
 func (c *cleanup) clean(ctx context.Context, a *application) {
-	search := a.missesMessages()
+	search := a.missesMessages() && a.name != Topic // a topic keeps nothing for a later subscriber
 	destinations := map[client.Destination]bool{}
 	for _, s := range a.sources {
 		destinations[*s.sendTo] = true

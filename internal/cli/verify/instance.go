@@ -22,6 +22,8 @@ type role struct {
 	mode     client.AckMode
 	// endsWithLink ends an instance when its connection breaks, like a client without failover.
 	endsWithLink bool
+	// home, if not "", is the address that the role tries first. Such a role is never redeployed.
+	home string
 	// open creates the instance's producers and consumers.
 	open func(ctx context.Context, in *instance) (work, error)
 }
@@ -99,7 +101,7 @@ func (a *application) runInstance(ctx context.Context, ro role, opened func()) (
 	redelivery := client.WithRedelivery(client.Redelivery{Maximum: -1})
 	clientID := cmp.Or(ro.clientID,
 		fmt.Sprintf("%s.%s.%s-%d", r.prefix, a.name, ro.name, r.instances.Add(1)))
-	in.conn, err = r.o.Dial(ctx, r.brokers.url(r.brokers.addresses...), clientID, onState, redelivery)
+	in.conn, err = r.o.Dial(ctx, r.brokers.urlFrom(ro.home), clientID, onState, redelivery)
 	if err != nil {
 		return err
 	}
@@ -121,7 +123,7 @@ func (a *application) runInstance(ctx context.Context, ro role, opened func()) (
 	opened()
 
 	a.group.Go("redeploy", func(context.Context) error {
-		if r.awaitRedeployment(life) {
+		if ro.home == "" && r.awaitRedeployment(life) {
 			end()
 		}
 		return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"hopwire/client"
@@ -22,6 +23,9 @@ const (
 	VirtualTopic = "virtual-topic"
 	Scheduled    = "scheduled"
 	Outbox       = "outbox"
+	// Topic runs only if it is selected. A link that breaks may lose its messages, and no client can
+	// tell that from a fault.
+	Topic = "topic"
 )
 
 var patterns = []struct {
@@ -36,6 +40,7 @@ var patterns = []struct {
 	{VirtualTopic, buildVirtualTopic},
 	{Scheduled, buildScheduled},
 	{Outbox, buildOutbox},
+	{Topic, buildTopic},
 }
 
 // Applications returns the names of all applications.
@@ -46,9 +51,18 @@ func Applications() (names []string) {
 	return names
 }
 
+// DefaultApplications returns the names of the applications that run unless others are selected.
+func DefaultApplications() []string {
+	return slices.DeleteFunc(Applications(), func(name string) bool { return name == Topic })
+}
+
 func (r *Run) newApplications() (all []*application) {
+	selected := r.o.Only
+	if len(selected) == 0 {
+		selected = DefaultApplications()
+	}
 	for _, p := range patterns {
-		if len(r.o.Only) == 0 || slices.Contains(r.o.Only, p.name) {
+		if slices.Contains(selected, p.name) {
 			a := &application{run: r, name: p.name, group: rungroup.New(context.Background()),
 				instances: map[*instance]bool{}}
 			p.build(a)
@@ -95,6 +109,29 @@ func buildDurable(a *application) {
 	a.addProducers(1, topic, func(int) *client.Message {
 		return a.numbered(l.Send(ledger.Ordered))
 	}, l)
+}
+
+// buildTopic has a producer and a non-durable subscriber for each address, because a loss can
+// depend on the path between two brokers.
+func buildTopic(a *application) {
+	topic := client.Topic(a.destinationName(""))
+	addresses := a.run.brokers.addresses
+	for range addresses {
+		a.addConsumers(1, a.addSource(topic, topic, a.newLedger()))
+	}
+	var mu sync.Mutex // so that all ledgers give the same number
+	a.addProducers(len(addresses), topic, func(producer int) *client.Message {
+		mu.Lock()
+		defer mu.Unlock()
+		var number int
+		for _, l := range a.ledgers {
+			number = l.Send(ledger.Sequence(producer + 1))
+		}
+		return a.numbered(number)
+	}, a.ledgers...)
+	for i := range a.roles {
+		a.roles[i].home = addresses[i%len(addresses)]
+	}
 }
 
 // buildVirtualTopic has a queue with one consumer, and a queue with two. Those two have no order: a

@@ -22,7 +22,7 @@ type Options struct {
 	Dial func(ctx context.Context, url, clientID string, o ...client.Option) (*client.Conn, error)
 	// Prefix begins the names of the destinations. The run adds a random element.
 	Prefix string
-	// Only selects some of Applications. The default is all.
+	// Only selects some of Applications. The default is DefaultApplications.
 	Only []string
 	// Rate is how many messages each application sends in a second, at most.
 	Rate int
