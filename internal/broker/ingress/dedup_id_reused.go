@@ -99,7 +99,8 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 		}
 		l.From = in.dests.Get(member)
 		h := in.dests.DeadLetterHandler(l)
-		if h != nil && !keepsAll && !in.hasSpareSpace(l) {
+		// One member's dead letter must not use up the space for those of the later members.
+		if h != nil && !keepsAll && !isKept && !in.hasSpareSpace(l) {
 			h = nil
 			result = " is dropped, because the dead letter queue has used half of its space"
 		}
