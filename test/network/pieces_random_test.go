@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// newPiecesRun writes a script in which large and small messages of the same destinations share slow
-// links. Without faults, the guarantees include the order of message groups and moving subscribers.
+// newPiecesRun writes a script in which large and small messages of the same destinations share
+// slow links. Without faults, the guarantees include the order of message groups and moving
+// subscribers.
 func newPiecesRun(seed uint64) *churn {
 	c := &churn{random: rand.New(rand.NewPCG(seed, 41))}
 	c.brokers = []string{"a", "b", "c"}[:2+c.random.IntN(2)]

@@ -13,11 +13,12 @@ import (
 // One message crosses at a time. These commands are held behind it, in their order:
 //
 //   - further large messages
-//   - the messages of a queue that has a held message, and all topics' messages behind one of theirs
+//   - the messages of a queue that has a held message, and all topics' messages behind one of
+// theirs
 //   - the commands that say so in their message.Order
 //
-// The peer receives the message when its last piece has arrived. For the peer, it is therefore as if
-// the message had waited in its queue until then, as the rest of a backlog does.
+// The peer receives the message when its last piece has arrived. For the peer, it is therefore as
+// if the message had waited in its queue until then, as the rest of a backlog does.
 
 const (
 	// largeBudgets is the size from which a message crosses in pieces, in units of Link.ForwardBudget.
@@ -27,8 +28,8 @@ const (
 	minLargeBytes = 16 << 10
 	// headerAllowance is more than a message's frame has beside its body and properties.
 	headerAllowance = 64 << 10
-	// maxHeldMessages is the number of large messages at which all subscriptions wait, and the number of
-	// topics' messages at which those to topics wait. A held message is kept from other consumers.
+	// maxHeldMessages is the number of large messages at which all subscriptions wait, and the number
+	// of topics' messages at which those to topics wait. A held message is kept from other consumers.
 	maxHeldMessages = 4
 	// maxHeld is the number of held commands at which they are all passed to the link, whose limits
 	// then deal with a peer that does not read.

@@ -11,8 +11,8 @@ import (
 // A link takes only a few messages at a time (Link.MayForward), so its subscriptions compete.
 // When there is room again, the subscription that has filled the link least recently goes first.
 // Backlogs thus take turns, and a reply or a message of a quiet queue goes before all backlogs.
-// Related topic subscriptions are the exception; see topic_order.go. A large message that crosses in
-// pieces (pieces.go) gets every second turn.
+// Related topic subscriptions are the exception; see topic_order.go. A large message that crosses
+// in pieces (pieces.go) gets every second turn.
 //
 // Advisories do not compete. They carry the demand, and commands that are sent later rely on
 // following them, so only Link.Room holds them back.

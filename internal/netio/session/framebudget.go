@@ -341,7 +341,8 @@ func (b *frameReserver) await(done <-chan struct{}) error {
 	}
 }
 
-// Came implements FrameBudget. The frames between the pieces of a body are no progress of that body.
+// Came implements FrameBudget. The frames between the pieces of a body are no progress of that
+// body.
 func (b *frameReserver) Came(n int) {
 	if b.keptBytes == 0 {
 		b.current.received.Add(int64(n))

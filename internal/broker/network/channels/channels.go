@@ -4,8 +4,8 @@
 //
 // A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
 // Commands go in both directions, also on a one-way bridge. They are lost only when their link
-// closes, and arrive in order unless their message.Order differs. Each part applies the link's terms
-// and rights itself.
+// closes, and arrive in order unless their message.Order differs. Each part applies the link's
+// terms and rights itself.
 //
 // The package also answers these questions for all parts, so that none needs a rule of its own:
 //
