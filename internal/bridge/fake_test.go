@@ -151,6 +151,11 @@ func (h *fakeLocal) Serve(id message.ConsumerID) { h.Ready(id) }
 
 func (h *fakeLocal) OldestWaiting(message.ConsumerID) (int64, bool) { return 0, false }
 
+func (h *fakeLocal) Distance([]message.BrokerID, message.Destination,
+	message.BrokerID) (int, bool) {
+	return 0, false
+}
+
 func (h *fakeLocal) ReviewDirect(message.BrokerID) bool { return false }
 
 func (h *fakeLocal) Trusts(*network.Channel) bool { return false }

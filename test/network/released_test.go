@@ -62,12 +62,19 @@ publish P jobs
 run 100ms
 restart a
 run 40s
+broker x
+broker y
+link x=c ttl=2
+link y=c ttl=2
+run 1s
 `
 
 // released is what released brokers send in that script. Add to it, but do not change it. A #
 // stands for a time or a random number, and … for any text.
 var released = []string{
 	`hopwire/4 terms {"Connector":"NC",…}`,
+	`hopwire/4 connectors? …`,
+	`hopwire/4 connector {"from":"ID:x","to":"ID:c","dialled":true,"version":#,"terms":{…}}`,
 	`hopwire/4 role spoke`,
 	`hopwire/4 role guarded`,
 	`hopwire/4 role relay`,

@@ -152,11 +152,11 @@ func (d *Demand) Prefetch() int {
 }
 
 // prefetchOf returns the prefetch of a remote consumer, or 0 if it cannot be balanced.
-func prefetchOf(c *message.ConsumerInfo, remote network.RemoteDemand) int {
+func prefetchOf(c *message.ConsumerInfo, remote network.RemoteDemand) int32 {
 	if c.NetworkSubscription || remote.Prefetch > 0 {
-		return remote.Prefetch
+		return int32(remote.Prefetch)
 	}
-	return min(max(1, int(c.PrefetchSize)), network.MaxRoom)
+	return min(max(1, c.PrefetchSize), network.MaxRoom)
 }
 
 // advertisedSelectors returns the members' selectors, or "" to accept every message. A topic needs

@@ -18,6 +18,13 @@ type Member struct {
 	Path []message.BrokerID
 	// Origins lists this consumer and those that it represents, for duplicate suppression.
 	Origins []message.ConsumerID
+	// paths are all that are usable beyond the peer, as the peer sees them. Most members have none,
+	// and a pointer keeps those small.
+	paths *[]network.DemandPath
+
+	// IsAlternative means that Path is not that of the advertised consumer, whose own path leads
+	// through this broker. The consumers that the member represents are then unknown.
+	IsAlternative bool
 
 	Static     bool            // it stands for an entry of the static list
 	named      bool            // it subscribed to exactly the demand's destination
@@ -25,8 +32,8 @@ type Member struct {
 	ownVirtual bool            // see network.RemoteDemand
 	selectors  []string        // a single "" accepts every message
 	groups     network.Buckets // in which it, or a consumer behind it, owns message groups
-	others     int             // consumers behind it, besides the first
-	prefetch   int             // see network.RemoteDemand
+	others     int32           // consumers behind it, besides the first
+	prefetch   int32           // see network.RemoteDemand
 	options    ConsumerOptions
 }
 
@@ -98,8 +105,8 @@ func (s *memberSet) remove(id message.ConsumerID) {
 
 // count adds a member to the totals (by is 1) or subtracts it (by is -1).
 func (s *memberSet) count(m *Member, by int) {
-	s.others += by * m.others
-	s.prefetch += by * m.prefetch
+	s.others += by * int(m.others)
+	s.prefetch += by * int(m.prefetch)
 	if m.prefetch == 0 {
 		s.unbalanced += by
 	}

@@ -138,16 +138,16 @@ func (t *Table[E]) CheckRoute(path []message.BrokerID) message.Reason {
 
 // admit returns why the kind or the path of a remote consumer rules out demand, or "".
 func (t *Table[E]) admit(c *message.ConsumerInfo, remote network.RemoteDemand) message.Reason {
-	switch ttl := t.Options.ConsumerTTL; {
+	switch path := t.usablePath(c, remote); {
 	case c.Browser:
 		return message.NotTarget
 	case c.Destination.IsAdvisory(): // no correct broker advertises these
 		return message.Implausible
 	case t.IsRoute(c, remote):
 		return t.CheckRoute(c.BrokerPath)
-	case len(c.BrokerPath) > 0 && ttl > -1 && len(c.BrokerPath) >= int(ttl):
+	case t.isTooFar(path):
 		return message.TTLConsumer
-	case message.Visited(c.BrokerPath, t.Self):
+	case message.Visited(path, t.Self):
 		return message.AlreadyVisited
 	}
 	return ""
@@ -213,9 +213,12 @@ func (t *Table[E]) AddStatic() {
 }
 
 // AddSynthetic adds a member without a selector that the peer has not advertised, such as a
-// placeholder for offline subscribers. Remove takes it out again.
-func (t *Table[E]) AddSynthetic(e E, id message.ConsumerID, path []message.BrokerID) {
-	e.base().join(Member{ID: id, selectors: []string{""}, Path: path}, nil)
+// placeholder for offline subscribers. Remove takes it out again. paths are as the peer sees them.
+func (t *Table[E]) AddSynthetic(e E, id message.ConsumerID, path []message.BrokerID,
+	paths ...network.DemandPath) {
+	m := Member{ID: id, selectors: []string{""}, Path: path}
+	m.setPaths(paths)
+	e.base().join(m, nil)
 	t.byConsumer[id] = []E{e}
 }
 
@@ -257,15 +260,19 @@ func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.RemoteDemand,
 		d.Retroactive = true
 	}
 	selectors, parsed := t.selectorsOf(c, remote.Selectors, &d.Selectors)
-	m := Member{ID: c.ID, Path: c.BrokerPath, network: c.NetworkSubscription, selectors: selectors,
-		others: remote.Others, groups: remote.Groups, ownVirtual: remote.OwnVirtual,
+	m := Member{ID: c.ID, Path: t.usablePath(c, remote),
+		network: c.NetworkSubscription, selectors: selectors,
+		others: int32(remote.Others), groups: remote.Groups, ownVirtual: remote.OwnVirtual,
 		named: slices.Contains(c.Destination.Split(), dest), prefetch: prefetchOf(c, remote),
 		options: ConsumerOptions{Exclusive: c.Exclusive && dest.IsQueue(), Priority: c.Priority,
 			Since: t.Seniority(c, dest, remote.Since)}}
 	if subscriber {
 		m.ClientID, m.SubscriptionName = c.ClientID, c.SubscriptionName
 	}
-	if c.ID.Connection != network.Offline { // offline ids are not unique across brokers
+	m.setPaths(t.pathsOf(c, remote))
+	m.IsAlternative = !slices.Equal(m.Path, c.BrokerPath)
+	// Offline ids are not unique across brokers.
+	if c.ID.Connection != network.Offline && !m.IsAlternative {
 		m.Origins = append(slices.Clone(c.NetworkConsumerPath), c.ID)
 	}
 	d.Widened = d.Widened || m.named && dest.IsPattern() && !d.Named()
@@ -356,8 +363,9 @@ func (t *Table[E]) Update(c *message.ConsumerInfo, remote network.RemoteDemand) 
 			d.Selectors.Remove(text, m.Path)
 		}
 		d.count(m, -1)
-		m.selectors, m.others, m.groups = selectors, remote.Others, remote.Groups
+		m.selectors, m.others, m.groups = selectors, int32(remote.Others), remote.Groups
 		m.prefetch = prefetchOf(c, remote)
+		m.setPaths(t.pathsOf(c, remote))
 		d.count(m, 1)
 		t.MarkChanged(e)
 	}

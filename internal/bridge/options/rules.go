@@ -61,6 +61,16 @@ func (r *Rules) Permit(d message.Destination) ([]message.Destination, message.Re
 	return out, ""
 }
 
+// ExcludedFrom returns the names of the excluded destinations that overlap d.
+func (r *Rules) ExcludedFrom(d message.Destination) (names []string) {
+	for _, x := range r.Excluded {
+		if policy.Overlap(x, d) {
+			names = append(names, x.Name)
+		}
+	}
+	return names
+}
+
 // Refuses returns why a message to d may not cross, or "" if it may. It is needed for pattern
 // subscriptions, which may be wider than the lists.
 func (r *Rules) Refuses(d message.Destination) message.Reason {

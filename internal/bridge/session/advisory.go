@@ -135,6 +135,10 @@ func (s *Session) onConsumer(c *message.ConsumerInfo, remote network.RemoteDeman
 		c = new(*c)
 		c.SubscriptionName = "" // a route ends with the link, unlike a durable route
 	}
+	var left []*demandSub
+	if s.table.HasMoved(c, remote) {
+		left = s.table.Remove(c.ID)
+	}
 	changes := c.NetworkSubscription || remote.Groups != network.Buckets{} || remote.Prefetch > 0 ||
 		c.Destination.IsTopic()
 	if s.hello.HopwireLevel > 0 && changes && len(s.table.OfConsumer(c.ID)) > 0 {
@@ -145,7 +149,12 @@ func (s *Session) onConsumer(c *message.ConsumerInfo, remote network.RemoteDeman
 	if why != "" {
 		s.reportNoDemand(c, why)
 	}
-	s.onMemberAdded(empty, c.ID)
+	s.onMemberAdded(append(stillEmpty(left), empty...), c.ID)
+}
+
+// stillEmpty returns the subscriptions that have got no new member since their last one left.
+func stillEmpty(left []*demandSub) []*demandSub {
+	return slices.DeleteFunc(left, func(d *demandSub) bool { return len(d.Members) > 0 })
 }
 
 // remoteDemandOf reads from a Hopwire peer's advisory which consumers a subscription represents.

@@ -20,6 +20,9 @@ const countDelay = 100 * time.Millisecond
 func (d *demandSub) description() network.RemoteDemand {
 	remote := d.Describe(d.routable())
 	remote.Since = d.options.Since
+	if !d.Durable {
+		remote.Paths = d.paths.text
+	}
 	if d.session.balances() && d.Dest.Kind == message.Queue {
 		remote.Prefetch = d.Prefetch()
 	}
@@ -38,6 +41,9 @@ func (d *demandSub) weighted() bool {
 func (s *Session) onDemandUpdate(c *message.ConsumerInfo, remote network.RemoteDemand) {
 	for _, d := range s.table.Update(c, remote) {
 		s.wakeIfWidened(d)
+		if d.State == demand.Suppressed && s.comparesPaths() { // It may have a better path now.
+			s.group.reconsider(d.Dest)
+		}
 	}
 	s.describeChanges()
 }
@@ -103,6 +109,9 @@ func (s *Session) afterDemand(origin message.BrokerID, f func()) {
 func (s *Session) updateDescription(d *demandSub) {
 	if s.phase == Ended || d.State != demand.Active || len(d.Members) == 0 {
 		return
+	}
+	if !d.Durable { // updateDurable stores the paths of a network durable.
+		d.reviewPaths()
 	}
 	now := d.description()
 	if now.Others != d.described.Others && !d.weighted() {

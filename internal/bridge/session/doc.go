@@ -49,10 +49,12 @@
 // (network.FedQueue). Each link keeps the entries whose copies can follow, and the peer does not
 // feed those again (virtual.go).
 //
-// Under a TTL, a topic's dedup record also holds the number of hops that the message took. If the
-// message arrives again over fewer hops, that copy follows the first through the network durables
-// as a shortcut (network.Shortcut). It goes to no subscriber, except that it replaces the first
-// copy where that ran out of hops.
+// Under a TTL, the subscriptions advertise their paths, so that the best ones are used (paths.go).
+// A detour costs a message no hops, as far as the broker knows the network's connectors (ttl.go).
+// A stored copy must not depend on that knowledge, which a restart ends. So a topic's dedup record
+// also holds the number of hops that the message took. If the message arrives again over fewer
+// hops, that copy follows the first through the network durables as a shortcut (network.Shortcut).
+// It goes to no subscriber, except that it replaces the first copy where that ran out of hops.
 //
 // ActiveMQ cannot be queried. Unconfirmed messages are resent to it at once, and its own audit
 // detects the duplicates. A replay to ActiveMQ waits until that broker has processed the

@@ -101,7 +101,7 @@ func (s *Session) restore(p *network.NetworkDurable) *demandSub {
 	if p.Closed && len(d.Members) == 0 {
 		s.durables.close(d)
 	}
-	d.addPlaceholder(p.Path)
+	d.addPlaceholder(p.Path, storedPaths(&p.Terms)...)
 	s.durables.remember(d, p.Subscribers)
 	s.takeOverRoutes(p)
 	return d
@@ -144,14 +144,14 @@ func (s *Session) durableKey(topic message.Destination) network.DurableKey {
 
 func (p *durableState) hasPlaceholder() bool { return p.placeholder != message.ConsumerID{} }
 
-func (d *demandSub) addPlaceholder(path []message.BrokerID) {
+func (d *demandSub) addPlaceholder(path []message.BrokerID, all ...network.DemandPath) {
 	s := d.session
 	if d.stored.hasPlaceholder() {
 		return
 	}
 	id := message.ConsumerID{Connection: s.localConn, Session: -1, Value: int64(d.Number())}
 	d.stored.placeholder, d.path = id, path
-	s.table.AddSynthetic(d, id, path)
+	s.table.AddSynthetic(d, id, path, all...)
 }
 
 // removePlaceholder removes the placeholder member, and returns d if that leaves it empty.
@@ -194,11 +194,8 @@ func (d *demandSub) metadata() network.DurableMetadata {
 	}
 	t.Closed, t.Routed, t.Selective = p.closed, s.table.Routed, p.selective
 	t.Ways, t.Relays, t.Ruled = p.routes, p.relays, p.ownVirtual
-	for _, x := range s.table.Rules.Excluded {
-		if policy.Overlap(x, d.Dest) {
-			t.Excluded = append(t.Excluded, x.Name)
-		}
-	}
+	t.Paths = d.paths.text
+	t.Excluded = s.table.Rules.ExcludedFrom(d.Dest)
 	if (lender{s}).Follows(d.Dest) {
 		t.Groups = d.onlyGroups()
 	}

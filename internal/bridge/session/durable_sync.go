@@ -30,11 +30,12 @@ func (s *Session) onDurableSubscriber(c *message.ConsumerInfo, remote network.Re
 	} else {
 		c = s.withBridgeClientID(c)
 	}
-	empty, why := s.table.Add(c, network.RemoteDemand{OwnVirtual: remote.OwnVirtual})
+	remote = network.RemoteDemand{OwnVirtual: remote.OwnVirtual, Paths: remote.Paths}
+	empty, why := s.table.Add(c, remote)
 	if why != "" {
 		s.reportNoDemand(c, why)
 	}
-	left = slices.DeleteFunc(left, func(d *demandSub) bool { return len(d.Members) > 0 })
+	left = stillEmpty(left)
 	key := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}
 	s.onMemberAdded(slices.Concat(left, empty, s.durables.accountFor(key)), c.ID)
 }

@@ -2,7 +2,6 @@ package session
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"hopwire/internal/bridge/demand"
@@ -24,9 +23,6 @@ const (
 	returnCap  = 5 * time.Second
 	returnStep = 250 * time.Millisecond
 )
-
-// rivalCheck is how often a reply that is left to another subscription is offered again.
-const rivalCheck = time.Second
 
 // frameMargin is the allowance for ids, path and headers on the wire, beyond Message.Size.
 const frameMargin = 1024
@@ -67,6 +63,23 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	if d.Durable {
 		return d.decideDurable(c)
 	}
+	v := d.decideAlone(c)
+	if d.Dest.IsTopic() || isFinal(v) {
+		return v
+	}
+	if refusal := d.leaveToRival(c); refusal.Outcome != message.Deliver {
+		return refusal
+	}
+	return v
+}
+
+func isFinal(v message.Decision) bool {
+	return v.Outcome != message.Deliver && v.Wake == message.WakeNever
+}
+
+// decideAlone is Decide without regard to the other subscriptions. They ask it about each other, so
+// it must not ask them in turn.
+func (d *demandSub) decideAlone(c network.Candidate) message.Decision {
 	m := c.Message()
 	dest, topic := d.destinationOf(m), d.Dest.IsTopic()
 	if topic && d.State != demand.Active {
@@ -93,10 +106,6 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	}
 	if r := d.session.cannotCarry(m); r != "" {
 		return never(r, topic)
-	}
-	if dest.Kind == message.TempQueue && (d.hasSaferRival(c) || d.requesterHasMoved(c)) {
-		// The other subscription's paths can change without a new subscriber of the queue.
-		return message.RefusedUntil(message.OtherRoute, c.Now()+rivalCheck)
 	}
 	if visits > 0 {
 		if v := d.replay(c, visits); v.Outcome != message.Deliver {
@@ -153,11 +162,10 @@ func never(r message.Reason, topic bool) message.Decision {
 
 // loopOrTTLReason returns why the loop and TTL checks forbid the message to cross, or "".
 //
-// Replay, which exists only for queues, ignores the TTL. The TTL limits the distance from the
-// message's origin, so a detour that replay has undone costs no hops (message.Hops).
+// Replay, which exists only for queues, ignores the TTL.
 func (d *demandSub) loopOrTTLReason(c network.Candidate, m *message.Message, topic bool,
 	visits int) message.Reason {
-	switch ttl := d.session.opts.MessageTTL; {
+	switch {
 	case visits > 0 && topic:
 		return message.AlreadyVisited
 	case visits > 0 && !c.Underway() && (!c.Replay().WhenNoConsumers || !d.HasConsumers()):
@@ -165,7 +173,7 @@ func (d *demandSub) loopOrTTLReason(c network.Candidate, m *message.Message, top
 	case d.described.Routed, d.usesTargets():
 	case d.requester != nil && d.requester.isTrusted && c.Replay().OwnerHasLeft:
 		// The reply has reached its requester's broker within the TTL, and now follows the requester.
-	case visits == 0 && ttl > -1 && message.Hops(m.BrokerPath, d.session.self.ID) >= int(ttl):
+	case visits == 0 && !d.session.ttlPasses(m, d.destinationOf(m), 0):
 		return message.TTLMessage
 	}
 	return ""
@@ -290,67 +298,6 @@ func (p *ping) onReply() {
 	if p.outstanding {
 		p.outstanding, p.confirmed = false, p.sent
 	}
-}
-
-// maxReachSteps limits the hops that outOfReach examines, summed over all paths. It runs for each
-// message, and the peer controls the number and length of the paths.
-const maxReachSteps = 32
-
-// outOfReach reports whether a message replayed to the peer would reach none of the subscription's
-// consumers, assuming that all connectors on their paths have this connector's messageTTL. The
-// result only delays a message and never refuses it, because those connectors may have other TTLs
-// and the peer may know other paths.
-func (d *demandSub) outOfReach(m *message.Message) bool {
-	s := d.session
-	if s.opts.MessageTTL < 0 || d.described.Routed || len(m.BrokerPath) > message.PathFold {
-		return false
-	}
-	steps := 0
-	for _, w := range d.Paths {
-		if len(w.Path) == 0 && w.Members == 1 && d.Members[0].Static {
-			continue // the static member is not a consumer
-		}
-		if steps += len(w.Path); steps > maxReachSteps || s.reaches(m, w.Path) {
-			return false
-		}
-	}
-	return true
-}
-
-// hasSaferRival reports whether another subscription takes a message to a consumer within the TTL,
-// which d may not. In a loop, the subscriptions of all paths would otherwise take turns. A
-// temporary queue has one consumer, so nothing is gained by a path that is too long.
-func (d *demandSub) hasSaferRival(c network.Candidate) bool {
-	isTooLong := d.outOfReach(c.Message())
-	// A connector further on may have a lower TTL than this one. A route has none.
-	mayBeTooLong := !d.described.Routed && len(d.Paths) > 0 && len(d.ShortestPath()) > 0
-	if !isTooLong && !mayBeTooLong {
-		return false
-	}
-	for _, s := range d.session.group.byDemand[d.Dest] {
-		for _, x := range s.table.OfDestination(d.Dest) {
-			isSafer := x.described.Routed || (isTooLong && !x.outOfReach(c.Message()))
-			if x.State != demand.Active || !x.HasConsumers() || !isSafer {
-				continue
-			}
-			if v := x.Decide(c); v.Outcome == message.Deliver || v.Wake != message.WakeNever {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// reaches reports whether the TTL lets a message travel along the path of a remote consumer.
-func (s *Session) reaches(m *message.Message, consumer []message.BrokerID) bool {
-	path, at := message.AppendPath(m.BrokerPath, s.self.ID), s.peer.ID
-	for _, next := range slices.Backward(consumer) {
-		if !message.Visited(path, next) && message.Hops(path, at) >= int(s.opts.MessageTTL) {
-			return false
-		}
-		path, at = append(path, at), next
-	}
-	return true
 }
 
 // rates holds a subscription's rate limit windows, one per limited destination, since a pattern

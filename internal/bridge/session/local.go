@@ -82,6 +82,9 @@ type Local interface {
 	// consumer's broker sent a value, or else a new stamp if the consumer is exclusive by its own
 	// option or by the policy of d.
 	Seniority(c *message.ConsumerInfo, d message.Destination, given int64) int64
+	// Distance returns the fewest hops in which the network's connectors, as far as they are known,
+	// let a message with a broker path reach a broker. ok is false if they do not.
+	Distance(path []message.BrokerID, d message.Destination, to message.BrokerID) (hops int, ok bool)
 	// Temp creates or removes a remote temp destination.
 	Temp(from network.Peer, info *message.DestinationInfo) error
 	// TempBeyondTTL says that the peer has advertised a temp destination whose owner is further away

@@ -74,7 +74,7 @@ func (d *demandSub) requesterHasMoved(c network.Candidate) bool {
 	}
 	for _, s := range d.session.group.byDemand[d.Dest] {
 		for _, x := range s.table.OfConsumer(old.id) {
-			if d.yieldsTo(x) && x.State == demand.Active && x.Decide(c).Outcome == message.Deliver {
+			if d.yieldsTo(x) && x.State == demand.Active && x.decideAlone(c).Outcome == message.Deliver {
 				return true
 			}
 		}

@@ -18,6 +18,7 @@ func (s *Session) mayResume(k network.DurableKey) bool {
 // storeMetadata stores the metadata of d's network durable, unless that is another user's.
 func (d *demandSub) storeMetadata() {
 	s := d.session
+	d.reviewPaths()
 	if t := d.metadata(); s.mayResume(d.stored.key) {
 		s.group.local.SetDurableMetadata(d.stored.key, t)
 	}

@@ -157,7 +157,7 @@ func New(g *Group, c Config) *Session {
 	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID, Roaming: g.roaming,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,
 		ParseSelector: g.parseSelector, Seniority: g.local.Seniority, OnDestination: s.onDestination,
-	}, func() *demandSub { return &demandSub{session: s} })
+	}, func() *demandSub { return &demandSub{session: s, paths: &noPaths} })
 	s.durables = sessionDurables{group: g, table: s.table, drain: s.onMembersRemoved}
 	return s
 }

@@ -24,6 +24,8 @@ type demandSub struct {
 	options  demand.ConsumerOptions
 	path     []message.BrokerID // excluding the peer
 
+	paths *subscriptionPaths // never nil
+
 	// The remote demand that the local broker advertises to its Hopwire peers.
 	described       network.RemoteDemand
 	describePending bool // an update is scheduled
@@ -34,6 +36,7 @@ type demandSub struct {
 	window      int         // limit of inFlight; grows to the prefetch
 	accepted    bool        // the peer has accepted a message, so sends may be asynchronous
 	settlements settlements // not yet passed to the local broker
+	hasYielded  bool        // it has left a queue's message to another subscription; see ttl.go
 	awaitsOlder bool        // see renewStale
 	dirty       bool        // it is in Session.dirty
 	awaitsRoom  bool        // it is in a list of Session.turns, or is a follower
@@ -188,6 +191,7 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	d.options = s.table.OptionsOf(d)
 	info := s.consumerInfo(d)
 	d.priority, d.path = info.Priority, d.ShortestPath()
+	d.reviewPaths()
 	d.described = d.description()
 	d.window = min(d.initialWindow(), int(s.opts.PrefetchSize))
 	d.State, d.since, d.Widened = demand.Active, now, false
@@ -253,6 +257,8 @@ func (s *Session) drain(d *demandSub) {
 // demand.Yielding.
 func (s *Session) beginClose(d *demandSub, how demand.State) {
 	d.State = how
+	d.passOnPaths()
+	d.wakeRivals()
 	defer s.withdrawRoute(d)
 	if d.inFlight == 0 {
 		s.closeIfDrained(d)
@@ -352,6 +358,7 @@ func (s *Session) unsubscribe(d *demandSub) {
 	d.State, d.skipping = demand.Gone, skipping{} // the broker takes back what was held
 	d.leaveTurns()
 	d.routeChanged()
+	d.passOnPaths()
 	s.group.local.Unsubscribe(d.id)
 	s.releaseSuccessor(d)
 	s.group.reconsider(d.Dest)

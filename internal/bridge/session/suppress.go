@@ -31,11 +31,12 @@ func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 		priority++
 	}
 	for i := range d.Members {
-		if !g.served(d, d.Members[i].Origins, priority) {
+		if m := &d.Members[i]; !m.IsAlternative && !g.served(d, m.Origins, priority) {
 			return false
 		}
 	}
-	return true
+	// The other subscriptions may serve those consumers by a detour, which uses up a TTL.
+	return !d.session.comparesPaths() || !d.hasBetterPath()
 }
 
 // rivals returns the sessions that may serve the same consumers as d. Routes need no search,

@@ -134,7 +134,7 @@ func (s *Session) reach(f network.FedQueue, m *message.Message) network.Reach {
 	carried, _ := t.Rules.Permit(q)
 	served := slices.ContainsFunc(t.OfDestination(q),
 		func(d *demandSub) bool { return d.State == demand.Active })
-	spent := o.MessageTTL > -1 && message.Hops(m.BrokerPath, s.self.ID)+f.Detour >= int(o.MessageTTL)
+	spent := !s.ttlPasses(m, q, f.Detour)
 	switch {
 	case !slices.Contains(carried, q), t.Rules.Refuses(q) != "",
 		!served && s.group.guarded && !s.group.local.Reader(s.principal)(q): // the copy stays here

@@ -76,6 +76,8 @@ type RemoteDemand struct {
 	// of the path and every link to it balances. Otherwise it is 0. A client's consumer has it only if
 	// its ConsumerInfo says something else.
 	Prefetch int
+	// Paths are those of a subscription that is no route. A network durable has them in its metadata.
+	Paths Paths
 }
 
 // Properties returns the advisory properties that encode the value.
@@ -100,6 +102,9 @@ func (d RemoteDemand) Properties() []message.Property {
 		props = append(props, message.Property{Name: prefetchProperty,
 			Value: int32(min(d.Prefetch, MaxRoom))})
 	}
+	if d.Paths != "" {
+		props = append(props, d.Paths.property())
+	}
 	return props
 }
 
@@ -119,6 +124,7 @@ func RemoteDemandOf(advisory *message.Message) RemoteDemand {
 		Others:     min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
 		OwnVirtual: property[bool](advisory, ownVirtualProperty),
 		Routed:     property[bool](advisory, routedProperty),
+		Paths:      Paths(property[[]byte](advisory, pathsProperty)),
 	}
 }
 

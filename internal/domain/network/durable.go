@@ -132,6 +132,8 @@ type DurableMetadata struct {
 	// Ways are the durable routes to the brokers beyond the peer for which messages are kept. Their
 	// paths exclude the peer.
 	Ways []DurableRoute `json:"ways,omitempty"`
+	// Paths are those to all subscribers, unless Routed is set. Releases before 0.8.0 ignore them.
+	Paths Paths `json:"paths,omitempty"`
 	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
 	Relays bool `json:"relays,omitempty"`
 	// Ruled is RemoteDemand.OwnVirtual for the peer's own subscribers.
@@ -197,10 +199,22 @@ func (m *DurableMetadata) AllWays() (all []DurableRoute) {
 	return all
 }
 
-// Properties returns the advisory properties that carry the durable routes.
-func (m *DurableMetadata) Properties() []message.Property {
-	if !m.Routed {
+// AllPaths returns the paths of a network durable that is not routed. Each ends with the peer.
+func (m *DurableMetadata) AllPaths() []DemandPath {
+	if m.Routed || m.Closed || !m.Claimed() {
 		return nil
+	}
+	return m.Paths.Split(message.AppendPath(m.Path, m.Peer), m.MessageTTL)
+}
+
+// Properties returns the advisory properties that carry the durable routes, or else the paths.
+func (m *DurableMetadata) Properties() []message.Property {
+	switch {
+	case m.Routed:
+	case !m.Claimed():
+		return nil
+	default:
+		return []message.Property{JoinPaths(m.AllPaths()).property()}
 	}
 	text, _ := json.Marshal(m.AllWays()) // cannot fail
 	return []message.Property{{Name: durableRoutesProperty, Value: text}}

@@ -45,15 +45,15 @@ type Subscription struct {
 	// Renewed means that the subscription replaces one for the same consumers, which have therefore
 	// already had their subscription recovery.
 	Renewed bool
+	// Unrestricted means that the subscription is a route, and that its connector neither adds to the
+	// peer's demand nor leaves any out. Any other such connector to the peer has the same route.
+	Unrestricted bool
 	// InDoubtTimeout, if not 0, is stored by the broker for its next start. It is set when no
 	// configured connector would supply the value.
 	InDoubtTimeout time.Duration
 	// Run is the peer's run id, or a value that no broker uses if another run of the peer may hold
 	// unsettled messages. 0 means unknown.
 	Run int64
-	// Unrestricted means that the subscription is a route, and that its connector neither adds to the
-	// peer's demand nor leaves any out. Any other such connector to the peer has the same route.
-	Unrestricted bool
 }
 
 // ConsumersBroker returns the broker to whose consumers the subscription leads.

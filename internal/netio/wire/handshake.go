@@ -18,7 +18,8 @@ import (
 // Level is the version of the HopwireLink extensions that this code supports. Level 2 adds
 // surveys (network.SurveyLevel), and level 3 balancing (network.BalanceLevel), selectors before
 // the link, compression and bandwidth limits. Level 4 is network.DeviceLevel, level 5
-// network.AgeLevel, level 6 network.RoamingLevel, and level 7 network.PieceLevel.
+// network.AgeLevel, level 6 network.RoamingLevel, and level 7 network.PieceLevel and
+// network.PathLevel.
 const Level = 7
 
 // Handshake properties by which Hopwire brokers recognise each other, detect that a peer has

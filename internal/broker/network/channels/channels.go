@@ -9,11 +9,12 @@
 //
 // The package also answers these questions for all parts, so that none needs a rule of its own:
 //
-//	wait.go    How long do I wait for a peer's answer? See [Link.Await].
-//	clock.go   Which of two events came later? See [Clock].
-//	start.go   Have the peers returned since this broker started? See [Table.AwaitPeers].
-//	direct.go  Do two neighbours hear each other without me? See [Table.AreDirect].
-//	flood.go   To whom do I pass on a command for all brokers? See [Table.LeftOut].
+//	wait.go      How long do I wait for a peer's answer? See [Link.Await].
+//	clock.go     Which of two events came later? See [Clock].
+//	start.go     Have the peers returned since this broker started? See [Table.AwaitPeers].
+//	direct.go    Do two neighbours hear each other without me? See [Table.AreDirect].
+//	flood.go     To whom do I pass on a command for all brokers? See [Table.LeftOut].
+//	distance.go  Do the TTLs let a message reach a broker? See [Distances.Hops].
 package channels
 
 import (
@@ -66,6 +67,7 @@ type Table struct {
 	Neighbours
 	Opened, Closed core.Listeners[*Link]
 	Clock          *Clock
+	Distances      *Distances
 	// ListChanged is notified of a neighbour for which the result of Lists may have changed, and
 	// Unlisted of a neighbour that this broker has taken off its own list.
 	ListChanged, Unlisted core.Listeners[message.BrokerID]
@@ -110,6 +112,7 @@ func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Con
 	t.spreadNews()
 	t.Handle(directCommand, t.onList)
 	t.handleFloods()
+	t.Distances = newDistances(t)
 	return t
 }
 
@@ -119,6 +122,12 @@ func (t *Table) Restore(records []store.Record) {
 	if i := slices.IndexFunc(records, func(r store.Record) bool { return r.Key == leadKey }); i >= 0 {
 		t.Clock.restoreLead(records[i].Value)
 	}
+}
+
+// CountBridge is Neighbours.CountBridge. A second peer, of any kind, makes the distances matter.
+func (t *Table) CountBridge(peer message.BrokerID, name string, by int) {
+	t.Neighbours.CountBridge(peer, name, by)
+	t.Distances.askIfNeeded()
 }
 
 // Handle registers the handler of a kind of command. kind is one word.

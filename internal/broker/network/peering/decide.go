@@ -55,6 +55,9 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	}
 	k := n.candidateOf(d, e, now, fromPeer)
 	v := n.sub.Filter.Decide(k)
+	if !n.sub.Routed && (v.Reason == message.TTLMessage || v.Reason == message.OtherRoute) {
+		n.isHeldByTTL = true
+	}
 	if n.sub.Routed && !dest.IsFinalRefusal(v) {
 		v = n.decideRouted(k, e, v)
 	}

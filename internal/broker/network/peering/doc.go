@@ -36,6 +36,7 @@
 //	a message group         GROUP_ELSEWHERE                   package groups
 //	the bridge's filter     EXCLUDED, SELECTOR_NO_MATCH,      session/filter.go
 //	                        TTL_MESSAGE, REPLAY_*, RATE_LIMIT
+//	a path within the TTL   OTHER_ROUTE                       session/ttl.go
 //	its target              OTHER_ROUTE                       decide.go
 //	no offer                REMOTE_BUSY, REMOTE_SILENT        decide.go, share.go
 //	congestion              REMOTE_WINDOW_FULL                congestion.go

@@ -75,8 +75,9 @@ func (p *Peering) SetDurableMetadata(k network.DurableKey, t network.DurableMeta
 		return
 	}
 	moved, routes := !slices.Equal(s.Metadata.Path, t.Path), s.Metadata.AllWays()
+	hasNewPaths := s.Metadata.Paths != t.Paths && p.channels.RelaysRoutes() // as in Describe
 	s.SetMetadata(&t)
-	rerouted := !slices.EqualFunc(routes, t.AllWays(), network.DurableRoute.Equal)
+	rerouted := hasNewPaths || !slices.EqualFunc(routes, t.AllWays(), network.DurableRoute.Equal)
 	if s.Bridge == nil {
 		if rerouted {
 			p.advisories.DemandChanged(s.ConsumerInfo(), network.RemoteDemand{})

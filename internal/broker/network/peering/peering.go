@@ -139,6 +139,7 @@ func New(d Deps, c Config) *Peering {
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	d.Dests.Events.Created.Add(p.destinationCreated)
+	d.Channels.Distances.Changed.Add(p.distancesChanged)
 	return p
 }
 

@@ -41,6 +41,7 @@ type subscription struct {
 	answers       uint32 // counts the peer's answers to them, and wraps around
 	awaitsRelease bool   // its gate has closed for dest.Durable.Hold
 	linkFull      bool   // the bridge takes no more until Settle or Ready
+	isHeldByTTL   bool   // it has refused a message for the messageTTL; see distancesChanged
 	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
 	byQueue map[message.Destination]int
 
@@ -256,12 +257,16 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		if demand.Routed && !old.Routed || pooled {
 			c.Rescan()
 		}
-		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 {
+		isRival := demand.Selectors != old.Selectors || demand.Paths != old.Paths
+		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 || isRival {
 			c.dest.Queue.ConsumersChanged() // other subscribers may have left messages to this one
 		}
 	}
 	if demand.Routed != old.Routed {
 		p.topics.RoutesChanged(n.sub.Info.Destination)
+	}
+	if !p.channels.RelaysRoutes() { // All paths lead through the only peer, which cannot use them.
+		old.Paths = demand.Paths
 	}
 	if demand != old {
 		p.advisories.DemandChanged(n.sub.Info, demand)

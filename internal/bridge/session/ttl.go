@@ -1,0 +1,170 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// This file applies the messageTTL. That limits how far a message gets from its origin, so a detour
+// costs no hops. paths.go has the rules for demand.
+
+// rivalCheck is how often a reply that is left to another subscription is offered again.
+const rivalCheck = time.Second
+
+// ttlPasses reports whether the messageTTL lets a message to dest cross the link, if it has made
+// some more hops than its path shows.
+func (s *Session) ttlPasses(m *message.Message, dest message.Destination, moreHops int) bool {
+	ttl := int(s.opts.MessageTTL)
+	if ttl < 0 || message.Hops(m.BrokerPath, s.self.ID)+moreHops < ttl {
+		return true
+	}
+	if ttl <= 1 { // The link is only for the messages that are sent to this broker.
+		return false
+	}
+	// A topic's message is passed on when its first copy arrives, which may have come by a detour.
+	if hops, ok := s.group.local.Distance(m.BrokerPath, dest, s.self.ID); ok && hops < ttl {
+		return true
+	}
+	// A queue's message has no other copy, which could take the shorter path to the peer.
+	return dest.IsQueue() && s.comparesPaths() && s.isInReach(m, dest, s.peer.ID)
+}
+
+// isInReach reports whether the connectors allow some path from a message's origin to a broker.
+func (s *Session) isInReach(m *message.Message, dest message.Destination,
+	broker message.BrokerID) bool {
+	_, ok := s.group.local.Distance(m.BrokerPath, dest, broker)
+	return ok
+}
+
+// leaveToRival refuses a queue's message that another subscription is more certain to deliver. In a
+// loop, the subscriptions of all paths would otherwise take turns.
+func (d *demandSub) leaveToRival(c network.Candidate) message.Decision {
+	switch kind := d.Dest.Kind; {
+	case kind == message.TempQueue && (d.hasSaferRival(c) || d.requesterHasMoved(c)):
+		// The other subscription's paths can change without a new subscriber of the queue.
+		return message.RefusedUntil(message.OtherRoute, c.Now()+rivalCheck)
+	case kind != message.Queue, !d.session.comparesPaths():
+	case c.Underway(), message.Visited(c.Message().BrokerPath, d.session.peer.ID):
+		// Message groups and replay have their own choice of the path.
+	case d.hasSaferRival(c):
+		d.hasYielded = true
+		return message.RefusedUntilConsumersChange(message.OtherRoute)
+	}
+	return message.Decision{}
+}
+
+// wakeRivals offers the other subscriptions the messages that they have left to d, which has begun
+// to close. Its last responses may take long.
+func (d *demandSub) wakeRivals() {
+	g := d.session.group
+	for _, s := range g.byDemand[d.Dest] {
+		for _, x := range s.table.OfDestination(d.Dest) {
+			if x.hasYielded && x.State == demand.Active {
+				x.hasYielded = false
+				g.local.Wake(x.id)
+			}
+		}
+	}
+}
+
+// hasSaferRival reports whether another subscription takes a message to a consumer within the TTL,
+// which d may not.
+func (d *demandSub) hasSaferRival(c network.Candidate) bool {
+	m := c.Message()
+	isTooLong := d.isTooLongFor(m)
+	// A connector further on may have a lower TTL than this one. A route has none, and a temporary
+	// queue has one consumer, so nothing is gained by any other path.
+	prefersRoute := d.Dest.IsTemp() && !d.described.Routed && len(d.Paths) > 0 &&
+		len(d.ShortestPath()) > 0
+	if !isTooLong && !prefersRoute {
+		return false
+	}
+	// Rather than change its consumer, such a message takes a detour that the TTLs allow.
+	keepsBroker := (m.GroupID != "" || d.options.Exclusive) && !d.outOfReach(m)
+	for _, s := range d.session.group.byDemand[d.Dest] {
+		if !d.Dest.IsTemp() && message.Visited(m.BrokerPath, s.peer.ID) {
+			continue // That is a replay, which may never be allowed.
+		}
+		for _, x := range s.table.OfDestination(d.Dest) {
+			if x.State != demand.Active || !x.HasConsumers() {
+				continue
+			}
+			isSafer := x.described.Routed || (isTooLong && !x.isTooLongFor(m))
+			if isSafer && (!keepsBroker || x.consumersBroker() == d.consumersBroker()) && x.mayTake(c) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayTake reports whether the subscription takes a message, now or later.
+func (d *demandSub) mayTake(c network.Candidate) bool {
+	return !isFinal(d.decideAlone(c)) && !d.requesterHasMoved(c)
+}
+
+// consumersBroker returns the broker of the subscription's nearest consumer.
+func (d *demandSub) consumersBroker() message.BrokerID {
+	if len(d.path) > 0 {
+		return d.path[0]
+	}
+	return d.session.peer.ID
+}
+
+// isTooLongFor reports whether a message fits no path of the subscription: it has made too many
+// hops, it would come back to a broker that it has visited, or a connector excludes it.
+func (d *demandSub) isTooLongFor(m *message.Message) bool {
+	s := d.session
+	if !s.comparesPaths() {
+		return d.outOfReach(m)
+	}
+	hops := message.Hops(m.BrokerPath, s.self.ID)
+	isVisited := func(id message.BrokerID) bool { return message.Visited(m.BrokerPath, id) }
+	return !slices.ContainsFunc(d.paths.best, func(p network.DemandPath) bool {
+		return hops <= int(p.MaxHops) && !slices.ContainsFunc(p.Brokers, isVisited) &&
+			!p.Excludes(d.destinationOf(m))
+	})
+}
+
+// maxReachSteps limits the hops that outOfReach examines, summed over all paths. It runs for each
+// message, and the peer controls the number and length of the paths.
+const maxReachSteps = 32
+
+// outOfReach reports whether a message replayed to the peer would reach none of the subscription's
+// consumers, assuming that all connectors on their paths have this connector's messageTTL. The
+// result only delays a message and never refuses it, because those connectors may have other TTLs
+// and the peer may know other paths.
+func (d *demandSub) outOfReach(m *message.Message) bool {
+	s := d.session
+	if s.opts.MessageTTL < 0 || d.described.Routed || len(m.BrokerPath) > message.PathFold {
+		return false
+	}
+	steps := 0
+	for _, w := range d.Paths {
+		if len(w.Path) == 0 && w.Members == 1 && d.Members[0].Static {
+			continue // the static member is not a consumer
+		}
+		if steps += len(w.Path); steps > maxReachSteps || s.reaches(m, d.destinationOf(m), w.Path) {
+			return false
+		}
+	}
+	return true
+}
+
+// reaches reports whether the TTL lets a message travel along the path of a remote consumer.
+func (s *Session) reaches(m *message.Message, dest message.Destination,
+	consumer []message.BrokerID) bool {
+	path, at := message.AppendPath(m.BrokerPath, s.self.ID), s.peer.ID
+	for _, next := range slices.Backward(consumer) {
+		isSpent := !message.Visited(path, next) && message.Hops(path, at) >= int(s.opts.MessageTTL)
+		if isSpent && !s.isInReach(m, dest, next) {
+			return false
+		}
+		path, at = append(path, at), next
+	}
+	return true
+}
