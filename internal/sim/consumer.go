@@ -359,6 +359,9 @@ func (s *Consumer) Close() {
 	c.send(&message.RemoveInfo{Object: s.id, LastDelivered: s.last})
 }
 
+// Destination returns what the consumer has subscribed to.
+func (s *Consumer) Destination() message.Destination { return s.spec.From }
+
 // Closed reports whether the consumer or its connection is closed.
 func (s *Consumer) Closed() bool { return s.closed }
 

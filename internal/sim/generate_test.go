@@ -76,6 +76,12 @@ func TestGuaranteesHoldThroughLongOutages(t *testing.T) {
 	search(t, s)
 }
 
+func TestGuaranteesHoldWithinTheTTLsOfALoop(t *testing.T) {
+	s := generate.Search{Loops: true}
+	s.First, s.Seeds = share(t, 10)
+	search(t, s)
+}
+
 func TestTransactionsHaveAllOfTheirEffectsOrNone(t *testing.T) {
 	s := generate.Search{Relays: true}
 	s.First, s.Seeds = share(t, 10)

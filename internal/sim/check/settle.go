@@ -20,6 +20,14 @@ type SettleOptions struct {
 	All bool
 	// Connected requires a route from every broker to At.
 	Connected bool
+	// Paths requires a route to At from every broker that has a path within the TTLs and lists.
+	Paths bool
+	// Replays says that no policy keeps a message from going back. All then applies to each queue
+	// for which every broker has such a path to every other.
+	Replays bool
+	// Probe, if not zero, is a topic whose open subscribers must then get a message from every broker
+	// that has such a path to them.
+	Probe message.Destination
 }
 
 const (
@@ -57,7 +65,11 @@ func (m *Monitor) Settle(o SettleOptions) {
 		m.w.EndLastingFaults() // to see that nothing is lost behind them
 	}
 	if o.At != nil {
-		m.await(m.newGathering(o).complaint)
+		g := m.newGathering(o)
+		m.await(g.complaint)
+		if o.Paths {
+			g.requirePaths()
+		}
 	}
 	for done := false; !done; done = m.undrained() == nil { // a slow disk admits sends late
 		m.await(m.undrained)
@@ -65,6 +77,9 @@ func (m *Monitor) Settle(o SettleOptions) {
 			return
 		}
 		m.w.Run(time.Second)
+	}
+	if !o.Probe.IsZero() {
+		m.probe(o.Probe)
 	}
 	m.await(m.unsettledGroup)
 	for _, c := range m.checkers {
@@ -237,6 +252,21 @@ func (g gathering) survey(queue message.Destination) Reachable {
 	return g.reachable[queue]
 }
 
+// requirePaths looks for a path that the connectors allow, but on which not all messages arrive. A
+// survey is costly, so it examines only the queues that still have a backlog.
+func (g gathering) requirePaths() {
+	backlogs, _ := g.remaining()
+	for _, b := range backlogs {
+		links := directionsOf(g.w, b.dest)
+		for _, n := range g.w.Nodes() {
+			if n != g.At && links.mustReach(n, g.At) && !g.survey(b.dest)[n.Name()] {
+				g.violate(NoRoute, "even without faults, not all messages of %s get from %s to %s",
+					b.dest, n.Name(), g.At.Name())
+			}
+		}
+	}
+}
+
 // complaint opens those consumers, and describes a backlog that has yet to reach them, if any.
 func (g gathering) complaint() *Violation {
 	backlogs, _ := g.remaining()
@@ -285,8 +315,10 @@ func (g gathering) classify(b backlog) Kind {
 	barred := slices.ContainsFunc(b.waits, func(r message.Reason) bool {
 		return r == message.ReplayOff || r == message.TTLMessage || r == message.AlreadyVisited
 	})
+	links := directionsOf(g.w, b.dest)
+	all := g.All || (g.Replays && links.followConsumers(g.w.Nodes()))
 	switch {
-	case barred && !g.All:
+	case barred && !all:
 		return ""
 	case g.w.Now()-g.since < reconnectTime:
 		return Stuck // keep waiting; it is too early for the costly survey
@@ -297,7 +329,7 @@ func (g gathering) classify(b backlog) Kind {
 		return Stuck
 	case !reachable[b.node.Name()] && g.Connected:
 		return NoRoute
-	case g.All && slices.ContainsFunc(g.w.Ledger().Order, func(h *sim.History) bool {
+	case all && slices.ContainsFunc(g.w.Ledger().Order, func(h *sim.History) bool {
 		return h.Dest == b.dest && reachable[h.At.Name()] && missing(h) && !h.Expires &&
 			slices.Contains(h.Visited, b.node)
 	}):

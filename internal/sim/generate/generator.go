@@ -55,6 +55,7 @@ func (p Plan) Script() Script {
 	g.setClocks()
 	g.add("run 2s")
 	g.chooseEvents()
+	g.loopSubscribers()
 	g.applications()
 	g.relays()
 	g.lastingFaults()

@@ -43,6 +43,10 @@ func (g *generator) links() {
 		g.largeLinks()
 		return
 	}
+	if g.Loops {
+		g.loopLinks()
+		return
+	}
 	ttl, partly := g.ttl(), g.has(Mixed) && g.some(30)
 	draw := func() string {
 		return when(!g.has(Routed) || partly && g.some(50), "ttl=%d", ttl) + g.linkOptions()
@@ -57,11 +61,9 @@ func (g *generator) links() {
 			g.link(pair[0], pair[1], "2"+options)
 		}
 	}
-	connected := ttl >= g.Brokers-1
-	if g.has(Routed) {
-		connected = !partly && !g.has(ActiveMQ)
-	}
-	if connected && !g.has(Static) {
+	g.ending = " paths" + when(g.replays(), "replays")
+	// ActiveMQ's detours cannot use up a TTL that is as long as the longest path.
+	if g.has(ActiveMQ) && !g.has(Routed|Static) && ttl >= g.Brokers-1 {
 		g.ending = " connected" + when(g.replays(), "all")
 	}
 }
@@ -75,6 +77,10 @@ func (g *generator) replays() bool {
 
 // shape chooses which brokers are linked. Each is linked to at least one earlier broker.
 func (g *generator) shape() {
+	if g.Loops {
+		g.loopShape()
+		return
+	}
 	const width = 3 // of a grid
 	for j := 1; j < g.Brokers; j++ {
 		parent := g.IntN(j)

@@ -119,6 +119,8 @@ type Plan struct {
 	// Outages adds outages of up to days, during which durable subscribers come, change and leave.
 	// Draw never sets it; see withOutages.
 	Outages bool
+	// Loops means loops with branches, and TTLs that just suffice. Draw never sets it; see withLoops.
+	Loops bool
 	// Replicated gives some brokers a replicated store, and adds faults of its members. Draw never
 	// sets it, because such a run costs several others.
 	Replicated bool

@@ -19,6 +19,7 @@ type Search struct {
 	Given        *Topology // nil means generated networks
 	Hubs         bool      // see Plan
 	Outages      bool      // see Plan
+	Loops        bool      // see Plan
 	Replicated   bool      // see Plan
 	Relays       bool      // see Plan
 	Lasting      bool      // see Plan
@@ -69,6 +70,9 @@ func (s Search) Script(seed uint64) Script {
 	}
 	if s.Outages {
 		p.withOutages()
+	}
+	if s.Loops {
+		p.withLoops()
 	}
 	if s.Relays {
 		p.withRelays()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/check"
 )
@@ -48,7 +49,11 @@ func (s *Script) settle(l line) (err error) {
 	if s.monitor == nil {
 		return errors.New(`"guarantees" must come first, before the faults`)
 	}
-	o := check.SettleOptions{All: l.has("all"), Connected: l.has("connected")}
+	o := check.SettleOptions{All: l.has("all"), Connected: l.has("connected"),
+		Paths: l.has("paths"), Replays: l.has("replays")}
+	if topic := l.option("probe", ""); topic != "" {
+		o.Probe = destination(topic)
+	}
 	if name := l.option("at", ""); name != "" {
 		if o.At, err = s.node(name); err != nil {
 			return err
@@ -60,6 +65,9 @@ func (s *Script) settle(l line) (err error) {
 	s.checkRequesters()
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		x := s.clients[name]
+		if !o.Probe.IsZero() && policy.Matches(x.spec.From, o.Probe) && x.spec.Durable == "" {
+			continue // A new subscription would forget by which paths its demand has come.
+		}
 		x.leave()
 		x.c.Close()
 		if x.spec.Durable != "" {
