@@ -60,6 +60,7 @@ type reservation struct {
 	granted      chan struct{} // closed when the pending request is granted
 	received     atomic.Int64
 	fail         func(error)
+	isPaused     *atomic.Bool // frameReserver.isPaused
 }
 
 // FrameStats describes the large frames that are being read.
@@ -216,6 +217,11 @@ func (b *frameBudget) closeSlow() {
 		standsStill := b.waiting[0] == b.lastFirst
 		b.lastFirst = b.waiting[0]
 		for r := range b.reading {
+			// A whole frame is read to its end during a pause, but the next piece of a body is not.
+			if r.isKept && r.isPaused.Load() {
+				r.lastReceived = -1
+				continue
+			}
 			received, least := r.received.Load(), max(slowBytes, r.held/slowShare)
 			waitedFor := standsStill && (r.held > r.heldSmall || smallWaits)
 			if waitedFor && r.want == 0 && r.lastReceived >= 0 && received-r.lastReceived < least {
@@ -297,13 +303,14 @@ type frameReserver struct {
 	// between the pieces use the same reservation. With a second one, a frame could wait for the
 	// overdraft of its own session, which only later pieces can end.
 	keptBytes int64
+	isPaused  atomic.Bool // see Session.Hold
 }
 
 // Take implements FrameBudget. It asks the gate after each grant, because the broker may have
 // become crowded while the frame waited for the budget.
 func (b *frameReserver) Take(n, size int) error {
 	if b.current == nil {
-		b.current = &reservation{lastReceived: -1, fail: b.fail}
+		b.current = &reservation{lastReceived: -1, fail: b.fail, isPaused: &b.isPaused}
 	}
 	r := b.current
 	// The frame that exceeds the limit must finish, because no other can until then.

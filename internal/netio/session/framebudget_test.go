@@ -405,3 +405,25 @@ func TestABodyInSlowPiecesIsClosedAlthoughOtherFramesPassIt(t *testing.T) {
 		}
 	})
 }
+
+func TestABodyInPiecesIsNotSlowWhileTheBrokerPausesItsSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &frameBudget{limit: 10 * mib}
+		paused, _, failed := newReserver(r)
+		if err := paused.keep(11 * mib); err != nil {
+			t.Fatal(err)
+		}
+		paused.isPaused.Store(true)
+		waits, _, _ := newReserver(r)
+		go func() {
+			_ = waits.Take(2*mib, 2*mib) // its connection stays open
+			waits.releaseAll()
+		}()
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		if *failed != nil {
+			t.Errorf("the paused connection was closed: %v", *failed)
+		}
+		paused.releaseAll()
+	})
+}

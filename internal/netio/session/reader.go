@@ -178,6 +178,7 @@ func (s *Session) Hold(on bool) {
 		return
 	}
 	s.held = on
+	s.stream.frames.isPaused.Store(on)
 	s.conn.Hold(on)
 	if s.isPaused() {
 		s.withholdBatches()
