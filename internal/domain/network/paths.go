@@ -16,6 +16,12 @@ const PathLevel = 7
 // pathsProperty is the property of a consumer advisory that carries Paths.
 const pathsProperty = "hopwirePaths"
 
+// The limits of one subscription's Paths. Comparing the paths to one broker takes quadratic time.
+const (
+	maxPathsBytes    = 1 << 20
+	maxPathsToBroker = 64
+)
+
 // AnyHops is the MaxHops of a path on which no connector has a messageTTL.
 const AnyHops = math.MaxInt32
 
@@ -54,7 +60,10 @@ func MaxHopsOf(messageTTL int32) int32 {
 // Replaces reports whether p leads to the same broker as other, and passes every message and
 // advisory that other passes, even if further links are put before them. Neither may be empty.
 func (p DemandPath) Replaces(other DemandPath) bool {
-	excludesMore := func(name string) bool { return !slices.Contains(other.Excluded, name) }
+	excludesMore := func(name string) bool {
+		_, found := slices.BinarySearch(other.Excluded, name)
+		return !found
+	}
 	return p.Brokers[0] == other.Brokers[0] && len(p.Brokers) <= len(other.Brokers) &&
 		p.MaxHops >= other.MaxHops && !slices.ContainsFunc(p.Excluded, excludesMore)
 }
@@ -85,15 +94,32 @@ func JoinPaths(paths []DemandPath) Paths {
 	return Paths(text)
 }
 
-// Split returns the paths of a subscription that has the given broker path and messageTTL. An
-// invalid text counts as empty.
+// Split returns the paths of a subscription that has the given broker path and messageTTL. A text
+// that is invalid or exceeds the limits counts as empty, as if ActiveMQ had sent the advisory.
 func (p Paths) Split(own []message.BrokerID, messageTTL int32) (paths []DemandPath) {
-	if p == "" || json.Unmarshal([]byte(p), &paths) != nil {
-		return []DemandPath{{Brokers: own, MaxHops: MaxHopsOf(messageTTL)}}
+	if p != "" && len(p) <= maxPathsBytes && json.Unmarshal([]byte(p), &paths) == nil {
+		paths = slices.DeleteFunc(paths, func(x DemandPath) bool {
+			return len(x.Brokers) == 0 || x.MaxHops < -1
+		})
+		if !hasTooManyToOneBroker(paths) {
+			return paths
+		}
 	}
-	return slices.DeleteFunc(paths, func(x DemandPath) bool {
-		return len(x.Brokers) == 0 || x.MaxHops < -1
-	})
+	return []DemandPath{{Brokers: own, MaxHops: MaxHopsOf(messageTTL)}}
+}
+
+func hasTooManyToOneBroker(paths []DemandPath) bool {
+	if len(paths) <= maxPathsToBroker {
+		return false
+	}
+	counts := map[message.BrokerID]int{}
+	for _, p := range paths {
+		counts[p.Brokers[0]]++
+		if counts[p.Brokers[0]] > maxPathsToBroker {
+			return true
+		}
+	}
+	return false
 }
 
 func (p Paths) property() message.Property {

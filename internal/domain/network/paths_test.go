@@ -2,6 +2,7 @@ package network
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"hopwire/internal/domain/message"
@@ -32,6 +33,22 @@ func TestInvalidPathsAreLeftOut(t *testing.T) {
 	} {
 		if got := text.Split(own, 3); !slices.EqualFunc(got, want, DemandPath.Equal) {
 			t.Errorf("%s: got %v", text, got)
+		}
+	}
+}
+
+func TestPathsBeyondTheLimitsCountAsEmpty(t *testing.T) {
+	own := []message.BrokerID{"own"}
+	path := DemandPath{Brokers: []message.BrokerID{"a"}}
+	most := slices.Repeat([]DemandPath{path}, maxPathsToBroker)
+	if got := JoinPaths(most).Split(own, 3); len(got) != len(most) {
+		t.Errorf("%d paths are left at the limit", len(got))
+	}
+	long := path
+	long.Excluded = []string{strings.Repeat("x", maxPathsBytes)}
+	for _, paths := range [][]DemandPath{{long}, append(most, path)} {
+		if got := JoinPaths(paths).Split(own, 3); len(got) != 1 || got[0].Brokers[0] != "own" {
+			t.Errorf("%d paths were accepted", len(paths))
 		}
 	}
 }

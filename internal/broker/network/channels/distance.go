@@ -32,8 +32,9 @@ const (
 )
 
 const (
-	// maxConnectors limits the memory that a faulty peer can take.
-	maxConnectors = 100_000
+	// maxConnectorBytes limits the memory that a faulty peer can take. It suffices for the encodings
+	// of some 100,000 connectors.
+	maxConnectorBytes = 32 << 20
 	// maxCachedSearches limits the results that are kept, because there may be one per destination.
 	maxCachedSearches = 1024
 )
@@ -74,10 +75,10 @@ type Distances struct {
 	t         *Table
 	version   int64
 	byBroker  map[message.BrokerID][]*connector // by From; never empty
-	count     int
-	sum       uint64 // of the hashes of all connectors
-	hasLists  bool   // some connector has had lists
-	isOfUse   bool   // this broker has had a link with a messageTTL above 1, or has been asked
+	bytes     int                               // of the encodings of all connectors
+	sum       uint64                            // of the hashes of all connectors
+	hasLists  bool                              // some connector has had lists
+	isOfUse   bool                              // this broker has had a link with a messageTTL above 1, or has been asked
 	asks      bool
 	readers   map[*Link]bool // their peers have asked
 	cache     map[search]map[message.BrokerID]int
@@ -210,16 +211,16 @@ func (d *Distances) add(c *connector, source *Link) {
 	switch {
 	case len(known) > 0 && c.Version > known[0].Version:
 		for _, old := range known {
-			d.count--
+			d.bytes -= len(old.encode())
 			d.sum -= old.hash()
 		}
 		known = nil
 	case len(known) > 0 && c.Version < known[0].Version,
-		slices.ContainsFunc(known, c.isSameLink), d.count >= maxConnectors:
+		slices.ContainsFunc(known, c.isSameLink), d.bytes >= maxConnectorBytes:
 		return
 	}
 	d.byBroker[c.From] = append(known, c)
-	d.count++
+	d.bytes += len(c.encode())
 	d.sum += c.hash()
 	d.hasLists = d.hasLists || c.Terms.HasLists()
 	clear(d.cache)
