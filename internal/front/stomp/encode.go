@@ -35,10 +35,10 @@ func (r *reply) QueuedBytes() int {
 type delivery struct {
 	message.Header
 	converter.Delivery
-	version  version
-	afterGap bool // see appendGap
-	to       *subscription
-	ack      ackKey // zero if it is not to be acknowledged
+	version version
+	padded  bool // see polling.go
+	to      *subscription
+	ack     ackKey // zero if it is not to be acknowledged
 	// The client's own names of its temporary destinations, or "".
 	destination, replyTo string
 }
@@ -54,9 +54,6 @@ type encoder struct {
 func (e *encoder) append(dst []byte, frame message.Command) ([]byte, error) {
 	switch f := frame.(type) {
 	case *delivery:
-		if f.afterGap {
-			dst = e.appendGap(dst)
-		}
 		return e.appendMessage(dst, f), nil
 	case *reply:
 		w := headerWriter{append(append(dst, f.command...), '\n'), f.version}
@@ -110,6 +107,9 @@ func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 	w.optional("transformation-error", body.problem)
 	w.jmsHeaders(d)
 	w.properties(d, &body, &e.last)
+	if d.padded && e.end != frameEnd(true) { // a WebSocket keeps the frames apart by itself
+		w.padding()
+	}
 	w.b = append(w.b, '\n')
 	if len(body.content) >= transport.ApartBytes {
 		e.apart(len(w.b), body.content)

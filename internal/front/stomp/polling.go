@@ -10,19 +10,27 @@ import (
 // at the socket, but not at the library's buffers. If the library reads a MESSAGE while it waits
 // for a RECEIPT, the worker never sees the message, and its prefetch of 1 lets no other follow.
 //
-// So the RECEIPT goes first, and the next MESSAGE is preceded by as many newlines as the library
-// reads at once. STOMP allows any number of newlines between frames. Unlike a pause, they delay
-// nothing, and they work however late the client reads.
+// So the RECEIPT goes first, and the next MESSAGE is padded until it is longer than what the
+// library reads at once. Unlike a pause, padding delays nothing, and it works however late the
+// client reads.
+//
+// Any other client can be mistaken for stomp-php, so the padding is a header, which a client
+// ignores if it does not know it. Newlines between the frames are legal too, but stomp.py discards
+// the frame that follows two of them.
 
 const (
 	// pollingReadBytes is maxReadBytes in stomp-php's Network/Connection.php.
 	pollingReadBytes = 8192
 	// md5Digits is the length of stomp-php's receipt ids, which are md5(microtime()).
 	md5Digits = 32
+
+	paddingHeader = "hopwire-padding"
+	// paddingLines divides the padding, because some parsers limit a line to 1,024 bytes.
+	paddingLines = 9
 )
 
 // mayPoll reports whether a SUBSCRIBE looks like one from stomp-php, which does not name itself.
-// A client of STOMP 1.0 knows no heart-beats, and so may not expect newlines between frames.
+// STOMP 1.0 does not define repeated headers, so its clients get no padding.
 func (c *connection) mayPoll(f *frame) bool {
 	id := f.get("receipt")
 	isMD5 := len(id) == md5Digits && strings.Trim(id, "0123456789abcdef") == ""
@@ -40,11 +48,12 @@ func (c *connection) ackReceipt(f *frame, u *unacked) func(*message.Throwable) {
 	return c.holdDeliveriesUntil(done)
 }
 
-// appendGap appends the newlines that separate a MESSAGE from a RECEIPT. A WebSocket needs none,
-// because each frame is a message of its own there.
-func (e *encoder) appendGap(dst []byte) []byte {
-	if e.end == frameEnd(true) {
-		return dst
+// padding appends the headers that keep the end of a MESSAGE out of the read that takes a RECEIPT.
+// The first of repeated headers counts, so an application sees only the short one.
+func (w *headerWriter) padding() {
+	w.text(paddingHeader, "-")
+	value := strings.Repeat("-", pollingReadBytes/paddingLines)
+	for range paddingLines {
+		w.text(paddingHeader, value)
 	}
-	return append(dst, strings.Repeat("\n", pollingReadBytes)...)
 }

@@ -2,6 +2,7 @@ package stomp_test
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"hopwire/test/kit/must"
@@ -9,17 +10,26 @@ import (
 
 const phpReceipt = "receipt:0123456789abcdef0123456789abcdef"
 
-// expectGap checks whether the next frame is beyond the reach of stomp-php's last read.
-func (p *peer) expectGap(want bool) {
+// expectPadding reads the next MESSAGE, and checks whether its end is beyond the reach of the read
+// in which stomp-php takes a RECEIPT. It returns the header ack.
+func (p *peer) expectPadding(want bool) (ack string) {
 	p.t.Helper()
-	newlines := 0
-	for must.Get(p.in.ReadByte())(p.t) == '\n' {
-		newlines++
+	raw := must.Get(p.in.ReadString(0))(p.t)
+	if strings.HasPrefix(raw, "\n\n") {
+		p.t.Fatal("stomp.py discards a frame that follows two newlines")
 	}
-	must.OK(p.t, p.in.UnreadByte())
-	if (want && newlines < 8192) || (!want && newlines > 1) {
-		p.t.Fatalf("%d newlines precede the frame; want a gap: %t", newlines, want)
+	if padded := len(raw) > 8192; padded != want {
+		p.t.Fatalf("the frame has %d bytes; want padding: %t", len(raw), want)
 	}
+	for line := range strings.Lines(raw) {
+		if len(line) > 1024 {
+			p.t.Fatalf("a line has %d bytes, which some parsers refuse", len(line))
+		}
+		if id, isAck := strings.CutPrefix(line, "ack:"); isAck {
+			ack = strings.TrimSpace(id)
+		}
+	}
+	return ack
 }
 
 func TestStompPHPCannotReadAMessageTogetherWithAReceipt(t *testing.T) {
@@ -28,15 +38,21 @@ func TestStompPHPCannotReadAMessageTogetherWithAReceipt(t *testing.T) {
 	p.send("SUBSCRIBE|id:1|destination:/queue/q|ack:client|activemq.prefetchSize:1|", phpReceipt,
 		"||@")
 	p.expect("RECEIPT")
-	p.expectGap(true)
-	p.send("ACK|id:", p.messages("a")[0].header("ack"), "||@")
-	p.expectGap(false)
-	p.do("ACK|id:" + p.messages("b")[0].header("ack") + "||@")
-	p.expectGap(true)
-	p.messages("c")
+	p.send("ACK|id:", p.expectPadding(true), "||@")
+	p.do("ACK|id:" + p.expectPadding(false) + "||@")
+	p.expectPadding(true)
 }
 
-func TestOtherClientsGetNoGapAfterAReceipt(t *testing.T) {
+func TestAMessageThatIsPassedOnLosesItsPadding(t *testing.T) {
+	p := connect(t, start(t, "", ""), "1.2")
+	p.do("SEND|destination:/queue/q|hopwire-padding:-||a@")
+	p.do("SUBSCRIBE|id:1|destination:/queue/q||@")
+	if got := p.messages("a")[0].header("hopwire-padding"); got != "" {
+		t.Errorf("the padding %q has become a property", got)
+	}
+}
+
+func TestOtherClientsGetNoPaddingAfterAReceipt(t *testing.T) {
 	b := start(t, "", "")
 	for i, x := range []struct{ version, headers string }{
 		{"1.2", "activemq.prefetchSize:1|receipt:1"},
@@ -48,6 +64,6 @@ func TestOtherClientsGetNoGapAfterAReceipt(t *testing.T) {
 		p.fill(queue, "a")
 		p.send("SUBSCRIBE|id:1|destination:", queue, "|", x.headers, "||@")
 		p.expect("RECEIPT")
-		p.expectGap(false)
+		p.expectPadding(false)
 	}
 }

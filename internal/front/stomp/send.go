@@ -117,7 +117,8 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 		_, err = propertyValue(h) // so that the ERROR is about the first invalid header
 		return true, err
 	case "destination", "receipt", "transaction", "content-length":
-	case "message-id", "subscription", "ack", "redelivered", "JMSXUserID", "JMSXDeliveryCount":
+	case "message-id", "subscription", "ack", "redelivered", "JMSXUserID", "JMSXDeliveryCount",
+		paddingHeader:
 		// The broker sets these. A client that passes on a message that it got repeats them.
 	default:
 		return true, nil

@@ -41,7 +41,7 @@ type subscription struct {
 	onlyCounted    bool   // the broker counts its acknowledgements, and does not match them
 	prefixesIDs    bool   // see messageID
 	polled         bool   // see mayPoll
-	followsReceipt bool   // its next MESSAGE needs a gap; see appendGap
+	followsReceipt bool   // its next MESSAGE needs padding; see polling.go
 	closed         bool
 
 	unacked int         // deliveries, including those in transactions
@@ -248,7 +248,7 @@ func (c *connection) forgetSubscription(s *subscription) {
 // Deliver implements converter.Protocol.
 func (c *connection) Deliver(d converter.Delivery) {
 	s, m := c.consumers[d.Consumer.Value], d.Message
-	out := &delivery{Delivery: d, version: c.version, to: s, afterGap: s.followsReceipt}
+	out := &delivery{Delivery: d, version: c.version, to: s, padded: s.followsReceipt}
 	s.followsReceipt = false
 	if len(c.tempNames) > 0 {
 		out.destination, out.replyTo = c.tempNames[m.Destination], c.tempNames[m.ReplyTo]
