@@ -19,6 +19,7 @@ const (
 	Individual                // each message by an individual acknowledgement
 	Transacted                // Batch messages per transaction
 	Manual                    // when Consumer.Ack is called
+	OnDelivery                // each message as it arrives, as with STOMP's ack:auto
 )
 
 // ConsumerSpec describes a consumer.
@@ -99,7 +100,8 @@ func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
 	c.w.ledger.request(spec.From)
 	s.sendInfo(&message.ConsumerInfo{ID: s.id, Destination: spec.From, Selector: spec.Selector,
 		PrefetchSize: int32(max(0, spec.Prefetch)), Exclusive: spec.Exclusive, Priority: spec.Priority,
-		Retroactive: spec.Retroactive, SubscriptionName: spec.Durable, DispatchAsync: true})
+		Retroactive: spec.Retroactive, SubscriptionName: spec.Durable, DispatchAsync: true,
+		AckedOnDelivery: spec.Mode == OnDelivery})
 	c.w.trace("%s: consumes %s at %s", c.name, spec.From, c.node.cfg.Name)
 	if s.asksForEach() {
 		s.pull()
@@ -172,7 +174,7 @@ func (s *Consumer) work() {
 	for !s.busy && !s.closed && !s.isDone() && len(s.buffer) > 0 {
 		d := s.buffer[0]
 		s.buffer = s.buffer[1:]
-		if s.spec.Work == 0 {
+		if s.spec.Work == 0 || s.spec.Mode == OnDelivery {
 			s.handle(d)
 			continue
 		}
@@ -230,7 +232,7 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 	case Manual:
 	case Transacted:
 		s.ackInTransaction(x)
-	case Auto, Individual:
+	case Auto, Individual, OnDelivery:
 		s.Ack(1)
 	case ClientAck:
 		if len(s.open) >= s.spec.Batch {

@@ -49,6 +49,10 @@ func (c *Consumer) Load() int {
 	return c.window.Len()
 }
 
+// HidesLoad reports whether the consumer's messages are acknowledged before the application has
+// seen them. It then looks idle however many wait in its socket, so KeepsUp means nothing.
+func (c *Consumer) HidesLoad() bool { return c.info.AckedOnDelivery }
+
 // KeepsUp reports whether a further message would not wait long at the consumer: it is idle, is
 // pulling, or holds fewer messages than it has recently finished. Its speed would be a worse guide,
 // because the quick messages of an hour ago say nothing about the next batch.

@@ -66,6 +66,9 @@ type ConsumerInfo struct {
 	// RetainedOnly limits Retroactive to retained messages, as MQTT requires. OpenWire has no such
 	// field; see network.RetainedOnlyProperty.
 	RetainedOnly bool
+	// AckedOnDelivery means that the front acknowledges each message when it writes it to the socket,
+	// as for STOMP's ack:auto. OpenWire has no such mode.
+	AckedOnDelivery bool
 }
 
 // NetworkFilter is the condition a bridge attaches to its subscription (OpenWire 91).

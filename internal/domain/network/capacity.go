@@ -27,6 +27,7 @@ const (
 	// Further endings, which a broker that does not know them ignores.
 	messageQuery = " has %q"
 	loadFormat   = " load %d"
+	hiddenEnding = " hidden"
 	trialEnding  = " trial"
 	hasEnding    = " has"
 )
@@ -61,6 +62,9 @@ type CapacityReport struct {
 	// which is false beside an Offer, for a summary route, and from or through Hopwire 0.6.0.
 	Load    int
 	HasLoad bool
+	// HidesLoad means that Load says nothing about the work of some consumer, because its messages
+	// are acknowledged on delivery. It is valid with HasLoad.
+	HidesLoad bool
 	// Trial means that the consumers may all live for one message, so Room applies even if they have
 	// no competitor.
 	Trial bool
@@ -112,6 +116,9 @@ func (r CapacityReport) Encode() string {
 		text += fmt.Sprintf(offerFormat, o.Way, o.Idle, o.Room, o.Selectors)
 	} else if r.HasLoad {
 		text += fmt.Sprintf(loadFormat, r.Load)
+		if r.HidesLoad {
+			text += hiddenEnding
+		}
 	}
 	if r.Trial {
 		text += trialEnding
@@ -135,6 +142,7 @@ func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
 func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
 	text, r.Has = strings.CutSuffix(text, hasEnding)
 	text, r.Trial = strings.CutSuffix(text, trialEnding)
+	text, r.HidesLoad = strings.CutSuffix(text, hiddenEnding)
 	o := &r.Offer
 	n, err := fmt.Sscanf(text, reportFormat+offerFormat, &r.ID, &r.Room, &r.PerHour, &o.Way, &o.Idle,
 		&o.Room, &o.Selectors)

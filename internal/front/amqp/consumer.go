@@ -57,6 +57,7 @@ func (k *consumer) open(a *codec.Attach) error {
 		k.answer.Offered = []string{sharedSubscriptions}
 	}
 	k.info.ID, k.info.DispatchAsync, k.info.NoRangeAcks = c.client.NewConsumerID(), true, true
+	k.info.AckedOnDelivery = k.presettled
 	c.consumers[k.info.ID.Value] = k
 	c.client.Execute(k.openCommand(), k.await(func(err error) {
 		if k.opened(err) {

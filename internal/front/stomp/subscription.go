@@ -58,6 +58,7 @@ func (c *connection) subscribe(f *frame) error {
 		return err
 	}
 	s.info.ID = c.client.NewConsumerID()
+	s.info.AckedOnDelivery = s.mode == auto
 	s.prefixesIDs = c.likeActiveMQ
 	s.polled = c.mayPoll(f)
 	s.followsReceipt = s.polled

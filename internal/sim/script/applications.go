@@ -64,7 +64,8 @@ func (s *Script) split(x *client, m *message.Message, to message.Destination) {
 }
 
 var ackModes = map[string]sim.AckMode{"auto": sim.Auto, "client": sim.ClientAck,
-	"individual": sim.Individual, "manual": sim.Manual, "transacted": sim.Transacted}
+	"individual": sim.Individual, "manual": sim.Manual, "transacted": sim.Transacted,
+	"delivery": sim.OnDelivery}
 
 func destination(text string) message.Destination {
 	d, _ := message.ParseDestination(text, message.Queue)
@@ -97,7 +98,7 @@ func (s *Script) sub(l line) error {
 	count, replies, refills := 0, l.has("reply"), l.has("refill")
 	mode, known := ackModes[l.option("ack", "auto")]
 	if !known {
-		return errors.New("ack is one of auto, client, individual, manual and transacted")
+		return errors.New("ack is one of auto, client, delivery, individual, manual and transacted")
 	}
 	spec := sim.ConsumerSpec{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,

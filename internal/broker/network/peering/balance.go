@@ -68,6 +68,7 @@ type creditPool struct {
 	querying  bool        // a query is scheduled or unanswered
 	scheduled bool        // it is not sent yet
 	swept     bool        // the query of a hub's sweep is unanswered
+	hidesLoad bool        // see network.CapacityReport.HidesLoad
 	consumers int32       // the number that the subscriptions advertise
 
 	prefetch int // the sum that the subscriptions advertise

@@ -47,7 +47,12 @@ func (s *creditPool) ask(q network.CapacityQuery,
 	done func(r network.CapacityReport, answered bool)) {
 	q.Broker = s.broker
 	q.Queue = s.dest.Name.Name
-	s.p.ask(s.via, q, done)
+	s.p.ask(s.via, q, func(r network.CapacityReport, answered bool) {
+		if r.HasLoad {
+			s.hidesLoad = r.HidesLoad
+		}
+		done(r, answered)
+	})
 }
 
 // ask sends a query over a subscription's link. It calls done exactly once.
@@ -189,6 +194,7 @@ func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) 
 		excess += k.Excess
 		r.PerHour += k.PerHour
 		r.Trial = r.Trial && k.Trial
+		r.HidesLoad = r.HidesLoad || c.Info().AckedOnDelivery
 		starved = starved || k.Starved
 	}
 	// The spare message of a busy consumer goes into the prefetch of any other, and would be asked

@@ -24,6 +24,9 @@ import (
 // slow consumer gets few. If nobody finishes anything, the ceiling rises with each round until the
 // prefetches are full, as on one broker. So a consumer that acknowledges in batches, or works on
 // many messages at once, gets what it needs.
+//
+// A consumer whose messages are acknowledged on delivery always looks idle, and would get them all.
+// If such a consumer wants a message, the subscribers take turns, as on one broker.
 
 const (
 	// roundTime is the least time for which the reports of a round are used.
@@ -84,6 +87,8 @@ type choice struct {
 	stocked *queue.Cursor
 	// hasFast means that some consumers, here or elsewhere, hold only what they will soon finish.
 	hasFast bool
+	// hidesLoad means that the level of some taker says nothing about the work of its consumers.
+	hidesLoad bool
 
 	brokers      brokers       // of all that want it, even if they cannot take it now
 	blockedLevel float64       // the lowest of the bridges that cannot take it now
@@ -119,6 +124,9 @@ func (h *chooser) Choose(ready []*queue.Cursor, e *queue.Entry, now time.Duratio
 		return nil
 	}
 	local, keepsUp := chooseLocal(ready, e, now)
+	if local != nil && local.Sub.(*consumer.Consumer).HidesLoad() {
+		return nil
+	}
 	if keepsUp {
 		return local
 	}
@@ -130,6 +138,9 @@ func (h *chooser) Choose(ready []*queue.Cursor, e *queue.Entry, now time.Duratio
 		return nil
 	}
 	k := h.compare(ready, local, e, now)
+	if k.hidesLoad {
+		return nil
+	}
 	// If only one broker's consumers want the entry, there is nothing to wait for. That is usual for a
 	// forwarded message, which leaves its target only by the rules of share.go.
 	if k.best == nil || !k.brokers.others {
@@ -144,8 +155,9 @@ func (h *chooser) Choose(ready []*queue.Cursor, e *queue.Entry, now time.Duratio
 	return c
 }
 
-// chooseLocal returns the next local consumer that keeps up, or else the one with the least load.
-// It returns nil if none can take the entry, or if a bridge with a higher priority can.
+// chooseLocal returns the next local consumer that keeps up or hides its load, or else the one with
+// the least load. It returns nil if none can take the entry, or if a bridge with a higher priority
+// can.
 func chooseLocal(ready []*queue.Cursor, e *queue.Entry,
 	now time.Duration) (best *queue.Cursor, keepsUp bool) {
 	least := math.MaxInt
@@ -159,6 +171,9 @@ func chooseLocal(ready []*queue.Cursor, e *queue.Entry,
 		}
 		if best == nil && isOutranked(c, ready, e, now) {
 			break
+		}
+		if x.HidesLoad() {
+			return c, false
 		}
 		if x.KeepsUp(now) {
 			return c, true
@@ -216,6 +231,7 @@ func (h *chooser) compare(ready []*queue.Cursor, local *queue.Cursor, e *queue.E
 			continue
 		}
 		k.brokers = k.brokers.with(s.broker)
+		k.hidesLoad = k.hidesLoad || s.hidesLoad
 		level := h.levelOf(s)
 		if level < k.level {
 			k.best = c
