@@ -26,7 +26,9 @@ func startWithGroups(t *testing.T, depth, groups int64, change func(*Options)) *
 	for n := int64(1); n <= depth; n++ {
 		m := first.Clone()
 		m.ID.Sequence = n
-		m.GroupID = fmt.Sprint("g", n%groups)
+		if groups > 0 {
+			m.GroupID = fmt.Sprint("g", n%groups)
+		}
 		sender.Handle(m)
 		if n%1000 == 0 || n == depth {
 			h.run()
@@ -78,6 +80,26 @@ func TestADeepBacklogOfGroupsIsNeitherIndexedNorReadWhole(t *testing.T) {
 			}
 			h.expectSmallIndex(queueQ)
 		})
+	}
+}
+
+func TestAnExclusiveConsumerStartsWithoutReadingTheWholeBacklog(t *testing.T) {
+	const depth = 3 * maxIndexedMessages
+	h := startWithGroups(t, depth, 0, roamingWithLittleMemory)
+	h = startBrokerAt(t, h.now, h.disk, roamingWithLittleMemory)
+	h.skipStoreCheck = true
+	consumer := h.connect("c", "c", "", nil)
+	id := message.ConsumerID{Connection: consumer.cid("c"), Session: 1, Value: 1}
+	info := &message.ConsumerInfo{ID: id, Destination: queueQ, PrefetchSize: 3, Exclusive: true}
+	if err := consumer.do(info); err != nil {
+		t.Fatal(err)
+	}
+	h.advance(time.Second)
+	if got := deliveredSequences(consumer); got != "1 2 3" {
+		t.Errorf("got %q", got)
+	}
+	if h.messagesRead > maxIndexedMessages {
+		t.Errorf("%d of %d messages were read", h.messagesRead, depth)
 	}
 }
 

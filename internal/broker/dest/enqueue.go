@@ -55,6 +55,8 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 	r.rt.Counts.Enqueued++
 	if d.IsOrdered() {
 		r.hooks.MessageGroups.Added(d, e)
+	} else if r.rt.Roaming && d.ordersGroups() && d.Queue.Len() > int64(d.GroupBlockSize()) {
+		r.hooks.MessageGroups.Deepened(d, e)
 	}
 	if !e.Message.Persistent || !r.rt.Persistent || !d.IsPlainQueue() {
 		r.Temp.checkLimit(d)

@@ -18,6 +18,9 @@ type MessageGroups interface {
 	Stamp(d *Destination, m *message.Message, isForward bool)
 	// Added is called afterwards, if the queue has a queue.Order.
 	Added(d *Destination, e *queue.Entry)
+	// Deepened is called in place of Added for a queue without one, if the broker has roamingClients
+	// and the queue has more than GroupBlockSize messages.
+	Deepened(d *Destination, e *queue.Entry)
 	// Loaded is called for the entries that have been paged in.
 	Loaded(d *Destination, page []*queue.Entry)
 	// Recall is Registry.RecallSendRights for one queue.

@@ -57,7 +57,6 @@ type blocks struct {
 	reading *reading // nil if no block is being read
 	// requests are the places before which idle subscribers on other brokers wait for a message.
 	requests []queue.Place
-	pruneAt  int // the number of spans at which the empty ones are deleted
 }
 
 // reading is the progress through one block.
@@ -74,6 +73,7 @@ func (o *order) BlockSize() int { return o.dest.GroupBlockSize() }
 // divideBacklog begins the index of a deep queue without reading the queue.
 func (o *order) divideBacklog() {
 	q := o.dest.Queue
+	o.t.pruneSpans(o.dest) // a queue without an order does not delete them as it empties
 	spans := slices.SortedFunc(slices.Values(o.dest.Spans()), func(a, b journal.Span) int {
 		return cmp.Compare(a.From, b.From)
 	})
@@ -213,23 +213,14 @@ func spanOf(from, to uint64, entries []queue.Place) journal.Span {
 }
 
 func (o *order) storeSpan(s journal.Span) {
-	if !o.hasOwners { // no order is promised across a restart
-		return
+	if o.hasOwners { // otherwise no order is promised across a restart
+		o.t.storeSpan(o.dest, s)
 	}
-	if len(o.dest.Spans()) >= o.pruneAt {
-		o.prune()
-	}
-	o.t.Journal.PutSpan(&o.dest.State, s)
 }
 
-// prune forgets the spans and blocks whose messages have all left the queue.
-func (o *order) prune() {
-	q := o.dest.Queue
-	isEmpty := func(s journal.Span) bool { return q.Len() == 0 || !q.MayHaveIn(s.From, s.To) }
-	o.t.Journal.DeleteSpans(&o.dest.State, isEmpty)
+func (o *order) forgetBlocks(isEmpty func(journal.Span) bool) {
 	o.unread = slices.DeleteFunc(o.unread, func(b *block) bool { return isEmpty(b.Span) })
 	clear(o.oldestBlocks)
-	o.pruneAt = 2 * len(o.dest.Spans())
 }
 
 // leaveOut replaces the places of a block's entries by the block. The groups that a subscriber is

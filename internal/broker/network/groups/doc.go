@@ -56,6 +56,7 @@
 //	order.go        the state of a queue and its groups
 //	index.go        its messages, by group and stamp; search.go finds the oldest that matters
 //	blocks.go       the rest of a deep backlog, which is not in the index
+//	spans.go        what is stored about those blocks
 //	subscribers.go  its consumers and routes; lease.go has those that are away
 //	selectors.go    routes whose selectors are outdated
 //	owner.go        who has a group, and who gets the next

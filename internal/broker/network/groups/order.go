@@ -299,7 +299,7 @@ func (o *order) Removed(e *queue.Entry) {
 	p := o.PlaceOf(e)
 	o.uncountExcess(p)
 	if o.dest.Queue.Len() == 0 && len(o.unread)+len(o.dest.Spans()) > 0 {
-		o.prune()
+		o.t.pruneSpans(o.dest)
 	}
 	if p.Group == noGroup || (!o.leave(p) && o.blockAt(p.Seq) == nil) {
 		return

@@ -43,6 +43,7 @@ type Table struct {
 	// dormant has the queues with groups that have had nothing to do with other brokers yet.
 	dormant map[*dest.Destination]bool
 	stopped map[string][]*stoppedBroker // by queue
+	spans   dest.Attachment[spanKeeper]
 
 	flood
 	linkOpenedAt  stamp
@@ -54,7 +55,8 @@ func New(d Deps, storedClock []byte) *Table {
 	d.Channels.Clock.RestoreTicks(storedClock)
 	t := &Table{Deps: d, clock: newClock(d.Channels.Clock, d.Runtime.ID),
 		stampsAll: d.Runtime.Roaming || storedClock != nil, dormant: map[*dest.Destination]bool{},
-		stopped: map[string][]*stoppedBroker{}, flood: newFlood(), linkChangedAt: d.Runtime.Started}
+		stopped: map[string][]*stoppedBroker{}, flood: newFlood(), linkChangedAt: d.Runtime.Started,
+		spans: dest.NewAttachment[spanKeeper](d.Dests)}
 	d.Channels.Handle(commandKind, t.onCommand)
 	d.Channels.Opened.Add(t.linkOpened)
 	d.Channels.Closed.Add(t.linkClosed)
