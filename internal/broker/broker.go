@@ -160,6 +160,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 			CreateTemps: o.CreateTempsOnSend, Advisories: o.Advisories, MaxIDs: o.MaxDuplicateIDs,
 			BytesBody: o.BytesBody})
 	b.consumers.SetDeliveryIDs(b.ingress)
+	b.consumers.SetIntake(b.ingress)
+	b.ingress.Events.ForwardBlocked.Add(b.consumers.ForwardBlocked)
 	b.transactions = txn.New(rt, b.journal, b.dests, b.ingress, txn.Config{Recovered: o.Recovered,
 		MaxUncommitted: o.MaxUncommitted, CommitWithoutFailed: o.CommitWithoutFailed,
 		Limits: o.TransactionLimits, ScopeByUser: o.ScopeXAByUser && o.Authenticator != nil})

@@ -2,9 +2,11 @@ package consumer
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 )
 
@@ -15,11 +17,23 @@ import (
 // Polling an empty queue must stay cheap, so a consumer asks all brokers only once. A broker that
 // had nothing then knows the consumer, and forwards its next message by itself. Only a neighbour
 // from which the consumer has got a message may be holding further ones back, and is asked again.
+//
+// A message for a queue that is full here could not arrive, so no pull waits for one.
+
+// Intake knows the queues that have no space. Package ingress implements it.
+type Intake interface {
+	// BlocksForwards reports whether a peer's message would have to wait until somebody frees space.
+	BlocksForwards(d *dest.Destination) bool
+}
+
+// SetIntake connects flow control.
+func (m *Manager) SetIntake(in Intake) { m.intake = in }
 
 // fetchState is what a consumer knows about the messages for it on other brokers.
 type fetchState struct {
-	sources []message.BrokerID // the neighbours whose messages it has taken since they were asked
-	running *fetches           // nil unless an answer is outstanding
+	hasAskedAll bool
+	sources     []message.BrokerID // the neighbours whose messages it has taken since they were asked
+	running     *fetches           // nil unless an answer is outstanding
 	// isIdle means that the consumer has taken nothing since it last found no message.
 	isIdle bool
 }
@@ -68,23 +82,30 @@ func (p *pull) awaitsOtherBrokers() bool {
 
 // startFetch asks the brokers that may have a message which they do not forward by themselves.
 func (c *Consumer) startFetch() {
+	if c.fetch == nil {
+		c.fetch = &fetchState{}
+	}
+	f := c.fetch
+	queues := c.queuesWithSpace()
 	var only []message.BrokerID // nil stands for all brokers
 	switch {
-	case c.fetch == nil:
-		c.fetch = &fetchState{}
-	case len(c.fetch.sources) > 0:
-		only = c.fetch.sources
-		c.fetch.sources = nil
+	case queues.IsZero():
+		f.abandon()
+		return
+	case !f.hasAskedAll:
+		f.hasAskedAll = true
+	case len(f.sources) > 0:
+		only = f.sources
 	default:
 		return
 	}
-	f := c.fetch
+	f.sources = nil
 	if f.running == nil {
 		f.running = &fetches{}
 	}
 	running := f.running
 	running.open++
-	c.m.network.Fetch(c.info.Destination, only, func() {
+	c.m.network.Fetch(queues, only, func() {
 		running.open--
 		if running.open > 0 || f.running != running {
 			return
@@ -95,6 +116,51 @@ func (c *Consumer) startFetch() {
 			c.m.rt.Soon(p.answerEmpty)
 		}
 	})
+}
+
+// queuesWithSpace returns the consumer's destination without the queues that block forwards. The
+// result is zero if all of its queues do.
+func (c *Consumer) queuesWithSpace() message.Destination {
+	isFull := func(x cursor) bool { return c.m.intake.BlocksForwards(x.dest) }
+	if !slices.ContainsFunc(c.cursors, isFull) {
+		return c.info.Destination
+	}
+	var names []string
+	for _, x := range c.cursors {
+		if !isFull(x) {
+			names = append(names, x.dest.Name.Name)
+		}
+	}
+	if len(names) == 0 {
+		return message.Destination{}
+	}
+	return message.Destination{Kind: message.Queue, Name: strings.Join(names, ",")}
+}
+
+// abandon stops waiting for the outstanding answers. The next fetch asks all brokers again.
+func (f *fetchState) abandon() {
+	if f.running != nil {
+		f.running = nil
+		f.hasAskedAll = false
+	}
+}
+
+// ForwardBlocked is called when flow control has blocked a peer's message. If the queue is full,
+// the fetches that may be waiting for that message are abandoned.
+func (m *Manager) ForwardBlocked(d *dest.Destination) {
+	if !m.rt.Roaming || !d.IsPlainQueue() || !m.intake.BlocksForwards(d) {
+		return
+	}
+	for _, x := range d.Consumers {
+		c := x.(*Consumer)
+		if c.fetch == nil || c.fetch.running == nil {
+			continue
+		}
+		c.fetch.abandon()
+		if p := c.pull; p != nil && p.mayFetch {
+			m.rt.Soon(p.answerEmpty)
+		}
+	}
 }
 
 // awaitsEarlierOfGroup reports whether the consumer's next message waits for an earlier one of its

@@ -66,6 +66,7 @@ type Manager struct {
 	journal       *journal.Journal
 	dests         *dest.Registry
 	network       Network
+	intake        Intake
 	deliveryIDs   DeliveryIDs
 	rejectDurable bool
 

@@ -352,6 +352,9 @@ func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reaso
 	}
 	in.setTimeout(q, s)
 	in.pollForSpace(reason)
+	if s.Peer != nil {
+		in.Events.ForwardBlocked.Notify(d)
+	}
 }
 
 // setTimeout implements sendFailIfNoSpaceAfterTimeout. Peers' sends never time out.

@@ -53,6 +53,8 @@ type Events struct {
 	ProducerFinished core.Listeners[*Producer]
 	// MemoryFull is notified for each send that finds a memory limit reached.
 	MemoryFull core.Listeners[MemoryFull]
+	// ForwardBlocked is notified when flow control has blocked a peer's send.
+	ForwardBlocked core.Listeners[*dest.Destination]
 }
 
 // MemoryFull is a destination without memory and the producer that sends to it, which may be nil.
