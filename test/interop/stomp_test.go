@@ -81,3 +81,58 @@ func awaitNothingLeft(brokers ...*broker.Broker) {
 		b.WaitQueue("greetings", wait.Timeout, "empty", func(s broker.Stats) bool { return s.Size == 0 })
 	}
 }
+
+// takeTurns has a worker on each of two brokers, first with stomp.py and then with Proton. Neither
+// acknowledges. It sends one job at a time to the first broker, until both workers have had some.
+// The SUBSCRIBE looks like that of stomp-php.
+const takeTurns = `
+import queue, sys, threading, time, uuid, stomp
+from proton.handlers import MessagingHandler
+from proton.reactor import AtMostOnce, Container
+amqp_ports, stomp_ports = sys.argv[1:3], sys.argv[3:5]
+workers = queue.Queue()
+def connect(port):
+    c = stomp.Connection12([("127.0.0.1", int(port))])
+    c.connect(wait=True)
+    return c
+def stomp_worker(port):
+    class Listener(stomp.ConnectionListener):
+        def on_message(self, frame): workers.put(port)
+    c = connect(port)
+    c.set_listener("", Listener())
+    headers = {"activemq.prefetchSize": 1, "receipt": uuid.uuid4().hex}
+    c.subscribe("/queue/stomp", "1", headers=headers)
+def amqp_worker(port):
+    class Handler(MessagingHandler):
+        def on_start(self, e):
+            e.container.create_receiver(f"127.0.0.1:{port}/amqp", options=AtMostOnce())
+        def on_message(self, e): workers.put(port)
+    threading.Thread(target=Container(Handler()).run, daemon=True).start()
+sender = connect(stomp_ports[0])
+for name, start, ports in ("stomp", stomp_worker, stomp_ports), ("amqp", amqp_worker, amqp_ports):
+    def run_job():
+        sender.send("/queue/" + name, "job")
+        return workers.get(timeout=60)
+    start(ports[0])
+    run_job()
+    start(ports[1])
+    deadline = time.monotonic() + 60
+    while (worker := run_job()) != ports[1] and time.monotonic() < deadline: pass
+    print(name, worker == ports[1])
+`
+
+func TestWorkersThatDoNotAcknowledgeTakeTurnsAcrossBrokers(t *testing.T) {
+	t.Parallel()
+	need.Python(t, "proton")
+	o := broker.Options{Name: "b", Protocols: []string{"stomp", "amqp"},
+		Policy: `<policyEntry queue=">" preferLocalConsumers="true"/>`}
+	b := broker.Start(t, broker.Hopwire, o)
+	o.Name = "a"
+	o.Connectors = []broker.Connector{{Name: "link", URI: broker.Static(b)}}
+	a := broker.Start(t, broker.Hopwire, o)
+	program := []string{"-c", takeTurns, strconv.Itoa(a.PortOf("amqp")),
+		strconv.Itoa(b.PortOf("amqp"))}
+	if got := stompPy(t, program, a, b); got != "stomp True\namqp True\n" {
+		t.Errorf("whether the remote worker has received a job:\n%s", got)
+	}
+}
