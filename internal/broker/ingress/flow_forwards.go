@@ -5,7 +5,8 @@ import "hopwire/internal/broker/dest"
 // BlocksForwards implements consumer.Intake for a queue. A shortage that ends by itself, such as a
 // slow disk or memory that is being spilled, does not count.
 func (in *Ingress) BlocksForwards(d *dest.Destination) bool {
-	if in.dests.StoresAt(d.Name) && in.StoreFull(d) {
+	// A full store lets non-persistent messages pass, so it counts once it has stopped a message.
+	if in.HasBlocked(d) && in.dests.StoresAt(d.Name) && in.StoreFull(d) {
 		return true
 	}
 	if q := d.FullQuota(); q != nil { // the exceptions are those of passesQuota
