@@ -127,6 +127,9 @@ func newSubscriptionChecker(x baseChecker, kept []message.Destination) subscript
 		map[*sim.History]bool{}}
 	for _, h := range sent {
 		for d := range handled(h) {
+			if d.Durable != "" && hasComeAlong(h, d.Node) {
+				continue
+			}
 			if d.Final && slices.Contains(kept, h.Dest) && (d.Durable != "" || d.History.Dest.IsQueue()) {
 				p := c.origin(h)
 				c.proofs[p] = append(c.proofs[p], d)
@@ -134,6 +137,15 @@ func newSubscriptionChecker(x baseChecker, kept []message.Destination) subscript
 		}
 	}
 	return c
+}
+
+// hasComeAlong reports whether a topic message may have reached a broker only because a non-durable
+// subscriber drew it part of the way. No path within the TTLs then keeps the later messages.
+func hasComeAlong(h *sim.History, at *sim.Node) bool {
+	isNonDurable := func(d *sim.Delivery) bool { return d.Durable == "" }
+	return h.At != nil && slices.ContainsFunc(h.Deliveries, isNonDurable) &&
+		!slices.ContainsFunc(h.Visited, (*sim.Node).IsActiveMQ) &&
+		!directionsOf(at.World(), h.Dest).mustReach(h.At, at)
 }
 
 // origin returns the key of the proofs for a message.
