@@ -60,21 +60,25 @@ func (r *Router) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops
 	d.RestoreFed(m, first-hops)
 	pl := r.planFor(d, addressed{m: m, to: to, published: true})
 	for i := range pl.legs {
-		pl.legs[i].makeShortcut(fewest)
+		pl.legs[i].makeShortcut(d, fewest)
 	}
 	pl.store(dest.Deposit{Message: m}, network.Publication{})
 }
 
 // makeShortcut turns a leg into a shortcut if the earlier copy, after earlierHops hops, was
 // still within the leg's TTL.
-func (l *leg) makeShortcut(earlierHops int) {
+func (l *leg) makeShortcut(topic *dest.Destination, earlierHops int) {
 	t := &l.binding.Sub.Metadata
 	ttl := int(t.MessageTTL)
 	if t.Routed || !l.forPeer || ttl > -1 && ttl <= earlierHops {
 		return
 	}
 	l.forPeer = false
-	if !t.Relays {
+	// The leg also carries the message for the peer's other subscriptions, such as a wildcard's.
+	relays := func(h *dest.Binding) bool {
+		return h.Sub.Metadata.Peer == t.Peer && h.Sub.Metadata.Relays
+	}
+	if !slices.ContainsFunc(topic.PeerBindings, relays) {
 		return
 	}
 	l.beyond = []message.BrokerID{network.Shortcut(earlierHops + 1)}
