@@ -124,7 +124,7 @@ func (j *judge) damage(d *dest.Destination) verdict {
 // failedRead finds a queue whose consumers wait for messages that the store does not return. It
 // does not depend on the kind of the error, or on the judgement of the whole disk.
 func (j *judge) failedRead(d *dest.Destination) verdict {
-	if d.Queue == nil || !d.Queue.HasFailedRead() {
+	if !hasMessages(d) || !d.Queue.HasFailedRead() {
 		return verdict{}
 	}
 	return verdict{severity: Critical, reason: message.DiskStalled, count: d.Queue.Len(),
