@@ -33,6 +33,26 @@ func (s *Session) ttlPasses(m *message.Message, dest message.Destination, moreHo
 	return dest.IsQueue() && s.comparesPaths() && s.isInReach(m, dest, s.peer.ID)
 }
 
+// NeedsShorterCopy reports whether a peer's topic message reaches one of the subscribers within the
+// TTLs, while an earlier copy, which has come here in earlierHops hops, does not. Package
+// topicroutes calls it.
+func (d *demandSub) NeedsShorterCopy(m *message.Message, earlierHops int) bool {
+	s := d.session
+	hops := message.Hops(m.BrokerPath, s.self.ID)
+	return slices.ContainsFunc(d.paths.best, func(p network.DemandPath) bool {
+		if hops > int(p.MaxHops) || earlierHops <= int(p.MaxHops) {
+			return false // The path fits both copies, or neither.
+		}
+		if leadsBeyondPeer(p) && !s.comparesPaths() {
+			return true // This peer counts the hops of the earlier copy.
+		}
+		// The two copies have only their origin in common. See ttlPasses.
+		origin := m.BrokerPath[:min(1, len(m.BrokerPath))]
+		distance, isKnown := s.group.local.Distance(origin, d.destinationOf(m), s.self.ID)
+		return !isKnown || distance > int(p.MaxHops)
+	})
+}
+
 // isInReach reports whether the connectors allow some path from a message's origin to a broker.
 func (s *Session) isInReach(m *message.Message, dest message.Destination,
 	broker message.BrokerID) bool {

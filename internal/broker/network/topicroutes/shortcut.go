@@ -13,7 +13,10 @@ import (
 // should. They may run out on this broker or on any later one. A copy that then arrives by a
 // shorter path is not delivered, but follows the first from one network durable subscription to the
 // next as a shortcut (network.Shortcut). It takes the place of the first where that ran out of
-// hops.
+// hops. A non-durable subscription gets the later copy if the first cannot reach its subscribers.
+//
+// Hopwire brokers know the distances between them, and a detour among them costs no hops. So this
+// matters where a path begins on ActiveMQ or on an older release, or leads through one.
 
 // ReceiveShortcut handles a send if it is a shortcut, and reports whether it is. A shortcut is
 // never delivered here, even if the record of the first copy is long gone.
@@ -37,12 +40,12 @@ func (r *Router) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
 	r.forwardShortcut(d, s, 0, nil)
 }
 
-// forwardShortcut stores a duplicate for the peers if it has come by fewer hops than before.
+// forwardShortcut passes a duplicate on to the peers if it has come by fewer hops than before.
 // firstHops is used if no record has the hops of the first copy. to are the targets for routed
 // subscriptions.
 func (r *Router) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops int,
 	to []message.BrokerID) {
-	if len(d.Bindings) == 0 {
+	if len(d.Bindings) == 0 && len(d.Bridges) == 0 {
 		return
 	}
 	hops := len(s.Message.BrokerPath)
@@ -51,6 +54,10 @@ func (r *Router) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops
 		first, fewest = firstHops, firstHops
 	}
 	if fewest <= hops || !slices.Contains(r.dests.Expand(s.Name), d.Name) {
+		return
+	}
+	needy := bridgesThatNeed(d, s.Message, fewest)
+	if len(d.Bindings) == 0 && len(needy) == 0 {
 		return
 	}
 	defer r.journal.End(r.journal.Begin())
@@ -62,7 +69,37 @@ func (r *Router) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops
 	for i := range pl.legs {
 		pl.legs[i].makeShortcut(d, fewest)
 	}
+	needy = slices.DeleteFunc(needy, func(b dest.Bridge) bool {
+		return pl.covering(b.Subscription()) != nil
+	})
 	pl.store(dest.Deposit{Message: m}, network.Publication{})
+	for _, b := range needy {
+		b.Publish(d, m)
+	}
+}
+
+// hopCounter is an optional interface of a subscription's Sink.
+type hopCounter interface {
+	NeedsShorterCopy(m *message.Message, earlierHops int) bool
+}
+
+// bridgesThatNeed returns the non-durable subscriptions of the peers that need a duplicate. It
+// returns all subscriptions of such a peer, because only one of them carries each message.
+func bridgesThatNeed(topic *dest.Destination, m *message.Message, earlierHops int) []dest.Bridge {
+	var peers []message.BrokerID
+	for _, b := range topic.Bridges {
+		s := b.Subscription()
+		if x, ok := s.Sink.(hopCounter); ok && x.NeedsShorterCopy(m, earlierHops) {
+			peers = append(peers, s.Peer)
+		}
+	}
+	if len(peers) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(topic.Bridges), func(b dest.Bridge) bool {
+		s := b.Subscription()
+		return s.Addresser != nil || !slices.Contains(peers, s.Peer)
+	})
 }
 
 // makeShortcut turns a leg into a shortcut if the earlier copy, after earlierHops hops, was
