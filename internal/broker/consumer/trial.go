@@ -20,10 +20,9 @@ const (
 	// A step is twice the time that the queue's consumers keep their one message, within these limits.
 	minTrialStep = 100 * time.Millisecond
 	maxTrialStep = 500 * time.Millisecond
-	// Until a queue has seen a consumer decline a message, each gets quickSteps more, one for each
-	// quickStep. Those let a steady consumer end its trial soon.
-	quickStep  = 25 * time.Millisecond
-	quickSteps = 2
+	// quickStep is the step until a queue has seen a consumer decline a message. A transacted job
+	// acknowledges nothing before its end, and takes a longer pause for the end of the queue.
+	quickStep = 25 * time.Millisecond
 	// A trial lasts from the first message for minTrial and twice that time, which counts up to
 	// maxKept. Without cause for doubt, it ends after idleTrial if no message has come.
 	minTrial  = time.Second
@@ -52,7 +51,6 @@ type habit struct {
 // trial is the state of a consumer's trial.
 type trial struct {
 	step, length time.Duration
-	quick        int64 // quickSteps or 0
 	// began is the time of the consumer's first message. If its predecessors give no cause for doubt,
 	// waiting counts too, and it is the time of opening.
 	began       time.Duration
@@ -68,7 +66,7 @@ type trial struct {
 
 // beginTrial is called when the consumer has been attached to its queues.
 func (c *Consumer) beginTrial() {
-	c.trial = trial{step: minTrialStep, quick: quickSteps, length: idleTrial, began: c.m.rt.Mono()}
+	c.trial = trial{step: quickStep, length: idleTrial, began: c.m.rt.Mono()}
 	if len(c.cursors) == 0 { // a wildcard may get queues later
 		return
 	}
@@ -87,7 +85,6 @@ func (c *Consumer) beginTrial() {
 	t.length = minTrial + 2*h.kept
 	if h.trusted > 0 {
 		t.step = min(max(2*h.kept, minTrialStep), maxTrialStep)
-		t.quick = 0
 		t.limits = h.bridged
 	}
 }
@@ -101,8 +98,7 @@ func (t *trial) allowance(now time.Duration) int64 {
 	if t.awaitsFirst {
 		return 1
 	}
-	age := now - t.began
-	return 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
+	return 1 + int64((now-t.began)/t.step)
 }
 
 // room returns how many more messages bridges may bring a consumer that has had some. Those that it

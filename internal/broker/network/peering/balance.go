@@ -492,6 +492,9 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 	rate := float64(r.PerHour)
 	finished := int(rate * creditTime(usual).Hours())
 	credit := r.Room + finished - s.taken
+	if credit > 0 && s.trial { // the next step of the trial may be near
+		s.pause = min(s.pause, minQueryPause)
+	}
 	if credit <= 0 && rate > 0 { // ask again well before the consumers have caught up
 		hours := min(float64(1-credit)/rate/2, maxQueryPause.Hours())
 		s.pause = min(s.pause, max(minQueryPause, time.Duration(hours*float64(time.Hour))))
