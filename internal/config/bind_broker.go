@@ -18,6 +18,7 @@ func (b *builder) broker(n *bean) *Broker {
 	out := &Broker{
 		RoamingClients:             b.roaming,
 		LeaveOnDiskStall:           n.bool("leaveOnDiskStall"),
+		StopGracePeriod:            b.stopGracePeriod(n),
 		Pos:                        n.pos,
 		Name:                       b.name(n),
 		ID:                         n.text("brokerId"),
@@ -83,6 +84,16 @@ func (b *builder) broker(n *bean) *Broker {
 	b.userLimits(n, out)
 	out.Scheduler = b.scheduler(n)
 	return out
+}
+
+func (b *builder) stopGracePeriod(n *bean) time.Duration {
+	period := n.millis("stopGracePeriod")
+	if period > 0 && period < 500*time.Millisecond {
+		b.Risk(n.at("stopGracePeriod"), "stopGracePeriod is only %v", period).
+			So("a stop gives clients less time than it does by default").
+			Fix("write milliseconds, such as 20000 for 20 s")
+	}
+	return period
 }
 
 // maxNameBytes is the longest name of a directory.

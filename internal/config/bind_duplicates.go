@@ -23,10 +23,10 @@ func (b *builder) duplicateWindow(n *bean, e *policy.Entry) {
 	e.DuplicateWindow = n.millis("duplicateWindow")
 	property := cmp.Or(n.text(attribute), policy.DefaultIDProperty)
 	e.DuplicateIDProperty = property
-	if !n.bool("sendReusedIdToDLQ") {
-		e.ReusedIDs = policy.DropReusedIDs
-	} else if n.has("sendReusedIdToDLQ") {
+	if n.bool("sendReusedIdToDLQ") {
 		e.ReusedIDs = policy.KeepAllReusedIDs
+	} else if n.has("sendReusedIdToDLQ") {
+		e.ReusedIDs = policy.DropReusedIDs
 	}
 	e.ChecksCopiedIDs = !n.bool("deliverCopiedIds")
 	isHeader := slices.ContainsFunc(headerNames, func(name string) bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
 )
 
@@ -52,19 +53,57 @@ func (b *builder) kahaDBPaths(broker *bean, brokerDir string) *KahaDBPaths {
 	return p
 }
 
-// directoriesIn returns the values of every directory setting in an open element, and in the beans
+// dispatchOrder binds whether a kahaDB or an mKahaDB stores a message before it is dispatched. The
+// content of an mKahaDB is not checked against the schema, so an invalid value there is skipped.
+func (b *builder) dispatchOrder(adapter *bean, p *Persistence) {
+	isOff := func(name string) bool {
+		if adapter.el.Name == "kahaDB" {
+			return !adapter.bool(name)
+		}
+		return slices.ContainsFunc(b.valuesIn(adapter.node, name),
+			func(value string) bool { return strings.EqualFold(value, "false") })
+	}
+	p.StoresQueuesFirst = isOff("concurrentStoreAndDispatchQueues")
+	p.StoresTopicsFirst = isOff("concurrentStoreAndDispatchTopics")
+}
+
+// reportMultiKahaDB reports the settings of an mKahaDB that are ignored and that an operator will
+// miss.
+func (b *builder) reportMultiKahaDB(adapter *bean) {
+	archive := schema.ElementNamed("kahaDB").Attribute("archiveDataLogs")
+	if slices.Contains(b.valuesIn(adapter.node, archive.Name), "true") {
+		b.use(adapter.pos, archive.Status, archive.Name+" in <mKahaDB>", archive.Gap)
+	}
+	if slices.ContainsFunc(b.valuesIn(adapter.node, "lockKeepAlivePeriod"),
+		func(value string) bool { return value != "0" }) {
+		b.Notice(adapter.pos, NotSupported, Differs, "lockKeepAlivePeriod in <mKahaDB> is not supported").
+			So("the master does not check that it still holds the store's lock").
+			Fix("replace the <mKahaDB> by a <kahaDB> with this attribute and the same directory")
+	}
+}
+
+// directoriesIn returns the paths of every directory setting in an open element.
+func (b *builder) directoriesIn(open *spring.Node) []string {
+	dirs := b.valuesIn(open, "directory")
+	for i, dir := range dirs {
+		dirs[i] = plainPath(dir)
+	}
+	return dirs
+}
+
+// valuesIn returns the values of every setting with a name in an open element, and in the beans
 // that it refers to.
-func (b *builder) directoriesIn(open *spring.Node) (dirs []string) {
+func (b *builder) valuesIn(open *spring.Node, name string) (values []string) {
 	b.walk(open, map[*spring.Node]bool{}, func(n *spring.Node) {
-		written := n.Get("directory")
-		if n.Name == "property" && n.Get("name") == "directory" {
+		written := n.Get(name)
+		if n.Name == "property" && n.Get("name") == name {
 			written = n.Get("value")
 		}
-		if dir, ok := b.doc.TryResolve(written); ok && dir != "" {
-			dirs = append(dirs, plainPath(strings.TrimSpace(dir)))
+		if value, ok := b.doc.TryResolve(written); ok && value != "" {
+			values = append(values, strings.TrimSpace(value))
 		}
 	})
-	return dirs
+	return values
 }
 
 // walk visits an element, its content and the beans that they refer to, each once.

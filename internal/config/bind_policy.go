@@ -148,6 +148,7 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 		DurableTopic: n.int("durableTopicPrefetch"),
 		Extension:    n.bool("usePrefetchExtension"),
 	}
+	b.warnZeroPrefetch(n)
 	e.GC = policy.GC{Inactive: n.bool("gcInactiveDestinations"),
 		WithNetworkConsumers:  n.bool("gcWithNetworkConsumers"),
 		WithWildcardConsumers: n.bool("gcWithOnlyWildcardConsumers"),
@@ -168,6 +169,18 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 	}
 	b.policyRest(n, e)
 	return e
+}
+
+// warnZeroPrefetch warns about a prefetch of 0. The Java client refuses a listener on a consumer
+// that asks for 0 itself, but not on one that is told so by the broker.
+func (b *builder) warnZeroPrefetch(n *bean) {
+	for _, name := range []string{"queuePrefetch", "topicPrefetch", "durableTopicPrefetch"} {
+		if n.int(name) == 0 {
+			b.Caution(n.at(name), "%s is 0", name).
+				So("a JMS consumer must call receive, and a MessageListener receives nothing, as in ActiveMQ").
+				Fix("set it to 1 if an application uses listeners")
+		}
+	}
 }
 
 // policyRest binds the remaining attributes and the strategies.
@@ -423,7 +436,8 @@ func headerRules(n *bean) []policy.HeaderRule {
 	}
 	if n.el.Name == "chainMessageInterceptorStrategy" {
 		var out []policy.HeaderRule
-		for _, inner := range n.many("messageInterceptorStrategies") {
+		chain := slices.Concat(n.many("messageStrategies"), n.many("messageInterceptorStrategies"))
+		for _, inner := range chain {
 			out = append(out, headerRules(inner)...)
 		}
 		return out

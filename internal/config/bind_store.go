@@ -37,6 +37,8 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 			p.Directory = b.directory(adapter, "directory")
 			p.HasOwnDirectory = true
 		}
+		b.dispatchOrder(adapter, &p)
+		b.reportMultiKahaDB(adapter)
 	}
 	if n.has("tmpDataDirectory") {
 		p.TempDirectory = b.directory(n, "tmpDataDirectory")

@@ -101,7 +101,8 @@ func (b *builder) use(at Pos, s schema.Status, what string, g schema.Gap) bool {
 	if g.Impact == Harmless {
 		text = "%s has no effect"
 	}
-	b.Notice(at, kind, g.Impact, text, what).So("%s", g.Consequence).Fix("%s", g.Fix)
+	b.Notice(at, kind, g.Impact, text, what).StrictOnly(g.StrictOnly).So("%s", g.Consequence).
+		Fix("%s", g.Fix)
 	return false
 }
 
@@ -207,10 +208,17 @@ func (b *builder) newBean(el *schema.Element, at Pos) *bean {
 var lifeCycleAttributes = []string{"id", "depends-on", "init-method", "destroy-method", "lazy-init",
 	"scope", "singleton", "autowire"}
 
+// ownNamespace is for attributes that only Hopwire has, in a file on which ActiveMQ must start too.
+// ActiveMQ skips the attributes of other namespaces.
+const ownNamespace = "urn:hopwire"
+
 // xmlAttribute reads an attribute. As in ActiveMQ, #name refers to a bean, ## stands for a #, and
 // #null for no value.
 func (b *builder) xmlAttribute(to *bean, a spring.Attr) {
 	known := to.el.Attribute(a.Name) != nil
+	if a.NS == ownNamespace && known && to.el.Attribute(a.Name).Own {
+		a.NS = ""
+	}
 	id, isReference := strings.CutPrefix(a.Value, "#")
 	switch {
 	case a.NS == "" && slices.Contains(lifeCycleAttributes, a.Name), a.NS == spring.InstanceNS,

@@ -155,6 +155,7 @@ type Broker struct {
 	FollowDurable          time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients         bool          // clients may use any broker of the network
 	LeaveOnDiskStall       bool          // it closes its clients and links while its disk is stuck
+	StopGracePeriod        time.Duration // 0 for the core's default
 	LastRun                bool          // no file sets it: the broker hands its messages over
 	PeerGroups             []string      // nil lets every user be a peer
 	PopulateUserID         bool          // populateJMSXUserID
@@ -224,6 +225,9 @@ type Persistence struct {
 	// Replication is set if the store in Directory is one member's copy.
 	Replication *Replication
 	Filters     []StoreFilter // of an mKahaDB
+	// StoresQueuesFirst is set by concurrentStoreAndDispatchQueues="false", and StoresTopicsFirst by
+	// the same value of concurrentStoreAndDispatchTopics.
+	StoresQueuesFirst, StoresTopicsFirst bool
 }
 
 // TempStoreDir returns the directory of the temp store for a broker name.

@@ -64,6 +64,10 @@ func (b *builder) evaluate(a *schema.Attribute, value string, at Pos, what strin
 			b.use(at, a.Status, what, a.Gap)
 		}
 		return "", false
+	case a.Lenient && (err != nil || result.Null):
+		b.Notice(at, Warning, Differs, "%s has no value that Hopwire can evaluate", what).
+			So("%s is used", a.Default).Fix("write the value itself")
+		return "", false
 	case err != nil:
 		b.Problem(at, "%s: %v", what, err).
 			Fix("write the value itself, or a placeholder such as ${NAME:default}")

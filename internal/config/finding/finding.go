@@ -75,7 +75,8 @@ type Notice struct {
 	Text        string // what was found
 	Consequence string // what happens because of it
 	Fix         string // what to do about it
-	// StrictOnly marks a Risk that fails check --production only with --strict; see Log.Caution.
+	// StrictOnly marks a Risk or an Unserved feature that changes the exit code of hopwire check only
+	// with --production --strict; see Log.Caution.
 	StrictOnly bool
 }
 

@@ -18,7 +18,18 @@ type Log struct {
 }
 
 // Entry is the finding that was added last, so that the rest of it can be filled in.
-type Entry struct{ consequence, fix *string }
+type Entry struct {
+	consequence, fix *string
+	strictOnly       *bool
+}
+
+// StrictOnly sets the field of that name in a notice.
+func (e Entry) StrictOnly(on bool) Entry {
+	if e.strictOnly != nil {
+		*e.strictOnly = on
+	}
+	return e
+}
 
 // So sets the consequence of a notice.
 func (e Entry) So(format string, args ...any) Entry {
@@ -73,7 +84,7 @@ func (l *Log) Notice(at Pos, kind Kind, impact Impact, format string, args ...an
 	l.Notices = append(l.Notices, Notice{Pos: at, Kind: kind, Impact: impact, Text: line(format,
 		args...)})
 	n := &l.Notices[len(l.Notices)-1]
-	return Entry{&n.Consequence, &n.Fix}
+	return Entry{&n.Consequence, &n.Fix, &n.StrictOnly}
 }
 
 // Risk adds a warning about something that is probably a mistake. It fails check --production, so
@@ -85,12 +96,7 @@ func (l *Log) Risk(at Pos, format string, args ...any) Entry {
 // Caution is Risk for a mistake with which a file has passed check --production in some release.
 // Scripts depend on that exit code, so the risk fails the checklist only with --strict.
 func (l *Log) Caution(at Pos, format string, args ...any) Entry {
-	if l.muted[at] {
-		return Entry{}
-	}
-	entry := l.Risk(at, format, args...)
-	l.Notices[len(l.Notices)-1].StrictOnly = true
-	return entry
+	return l.Risk(at, format, args...).StrictOnly(true)
 }
 
 // Unserved adds a notice about a feature that Hopwire does not have.

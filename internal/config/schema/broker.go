@@ -130,6 +130,9 @@ var brokerAttributes = slices.Concat([]Attribute{
 	attr("leaveOnDiskStall", Bool, "false", Supported, "a broker whose disk has stalled closes its "+
 		"clients and its links, if a linked broker with this setting is healthy. A replicated group "+
 		"does not use it").own(),
+	attr("stopGracePeriod", Millis, "0", Supported, "how long a clean stop waits for clients to "+
+		"acknowledge the messages that they have received, and to end their transactions. 0 means 2 s, "+
+		"and 0.5 s for a client that is silent").own().within(0, 3_600_000),
 	attr("followDurable", Bool, "false", Supported,
 		"a durable subscription follows its subscriber to a neighbouring broker").own(),
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+
@@ -173,8 +176,12 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"set brokerName")),
 	attr("dedicatedTaskRunner", Bool, "false", NoEffect, "there are no Java threads"),
 	attr("virtualThreadTaskRunner", Bool, "false", NoEffect, "").since(600),
-	attr("maxInflatedDataSize", Size, "100 mb", NoEffect,
-		"ActiveMQ's limit on the size of a decompressed body").since(600),
+	missing("maxInflatedDataSize", Size, "100 mb", differs("Hopwire's own limit on the size of a "+
+		"decompressed body applies", removeIt)).since(600),
+	missing("restartAllowed", Bool, "true", differs("a master that loses its lease becomes a slave, "+
+		"and does not exit", removeIt)),
+	missing("systemExitOnShutdownExitCode", Int, "0", differs("a clean stop exits with 0",
+		"adapt the script that reads the exit code")),
 	attr("maxDuplicateIds", Int, "0", Supported, "how many ids all destinations together remember "+
 		"for duplicateWindow, at 40 bytes each. At this number, sends with a new id wait, except that "+
 		"destinations with few ids share a reserve of half as many again. 0 means "+
@@ -203,14 +210,13 @@ var brokerAttributes = slices.Concat([]Attribute{
 	attr("managementContext", Object, "", NoEffect, ""),
 	attr("tempDataStore", Object, "", NoEffect, ""),
 },
-	tolerated(Bool, "populateUserNameInMBeans startAsync start useShutdownHook restartAllowed "+
+	tolerated(Bool, "populateUserNameInMBeans startAsync start useShutdownHook "+
 		"systemExitOnShutdown useLoggingForShutdownErrors shutdownOnMasterFailure "+
 		"shutdownOnSlaveFailure destroyApplicationContextOnStop destroyApplicationContextOnShutdown "+
 		"supportFailOver invalidConnectionUserIdTakeoverStatisticEnabled "+
 		"invalidTransactionIdStatisticEnabled invalidXATransactionOwnerIdStatisticEnabled "+
 		"openTransactionLimitExceededStatisticEnabled"),
-	tolerated(Int, "systemExitOnShutdownExitCode taskRunnerPriority persistenceThreadPriority "+
-		"storeOpenWireVersion"),
+	tolerated(Int, "taskRunnerPriority persistenceThreadPriority storeOpenWireVersion"),
 	tolerated(Millis, "mbeanInvocationTimeout waitForSlaveTimeout"),
 	tolerated(Object, "brokerObjectName startException"))
 

@@ -8,13 +8,27 @@ type Gap struct {
 	Impact      finding.Impact
 	Consequence string // what happens without the setting
 	Fix         string // what to do about it; may be "" if the Impact is Harmless
+	// StrictOnly is for a missing feature that a release has passed without a report; see
+	// finding.Notice.
+	StrictOnly bool
 }
 
-func harmless(consequence string) Gap { return Gap{finding.Harmless, consequence, ""} }
+func harmless(consequence string) Gap {
+	return Gap{Impact: finding.Harmless, Consequence: consequence}
+}
 
-func differs(consequence, fix string) Gap { return Gap{finding.Differs, consequence, fix} }
+func differs(consequence, fix string) Gap {
+	return Gap{Impact: finding.Differs, Consequence: consequence, Fix: fix}
+}
 
-func unserved(consequence, fix string) Gap { return Gap{finding.Unserved, consequence, fix} }
+func unserved(consequence, fix string) Gap {
+	return Gap{Impact: finding.Unserved, Consequence: consequence, Fix: fix}
+}
+
+func (g Gap) strictOnly() Gap {
+	g.StrictOnly = true
+	return g
+}
 
 const (
 	removeIt     = "remove the setting"
@@ -40,6 +54,12 @@ var (
 		"restrict access by destination with <authorizationPlugin>")
 	noExternalRights = unserved("every user could read, write and create every destination",
 		"list the rights in <authorizationMap>")
+	alwaysSynced = differs("a persistent send is confirmed only after a sync, which takes longer",
+		"for the old rate, send asynchronously or in transactions")
+	noPacketMark = differs("packets are not marked for a class of service",
+		"mark them in the firewall, by their port")
+	noIdleLimit = differs("an idle WebSocket is not closed after this time",
+		"use the protocol's heartbeats, or set soTimeout")
 	noDatabaseLock = unserved("the store is locked with a file in its directory, not in the "+
 		"database", "make sure that file locks work on the directory that master and slave share")
 )

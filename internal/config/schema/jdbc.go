@@ -19,13 +19,15 @@ var jdbcElements = []*Element{
 				slices.Concat(databaseLockers, []string{"shared-file-locker"})...),
 			one("databaseLocker", Supported, "an older name of locker", databaseLockers...),
 			one("statements", Supported, "the names of the tables", "statements"),
-			one("lockDataSource", NoEffect, "the lease is always in the store's database"),
+			missingChild("lockDataSource", differs("the lease is in the store's database, and uses its "+
+				"login", removeIt)),
 			one("adapter", NoEffect, "the dialect of SQL, which follows from the data source"),
 			one("wireFormat", NoEffect, ""),
 			one("scheduledThreadPoolExecutor", NoEffect, ""),
 			one("usageManager", NoEffect, "", "systemUsage"),
 			one("brokerService", NoEffect, ""),
 		}, Attributes: slices.Concat([]Attribute{
+			missing("ds", Object, "", refusal("write dataSource in its place")).with(Refused),
 			attr("createTablesOnStartup", Bool, "true", Supported,
 				"creates Hopwire's tables if they are missing"),
 			missing("useLock", Bool, "true", alwaysLeased),

@@ -49,6 +49,8 @@ var plainLDAPMap = &Element{Name: "lDAPAuthorizationMap",
 	Doc: "rights from LDAP, with an entry for each destination. They are read every 30 seconds",
 	Attributes: slices.Concat(ldapConnection("ldap://localhost:10389"), []Attribute{
 		attr("initialContextFactory", Text, "", NoEffect, "Hopwire has its own LDAP client"),
+		missing("context", Object, "", refusal("set connectionURL")).with(Refused),
+		missing("options", Object, "", refusal("write each option as an attribute")).with(Refused),
 		attr("queueSearchMatchingFormat", Text, "uid={0},ou=queues"+plainBase, Supported,
 			"the DN of a queue, whose name is {0}"),
 		attr("topicSearchMatchingFormat", Text, "uid={0},ou=topics"+plainBase, Supported,

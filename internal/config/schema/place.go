@@ -38,12 +38,12 @@ func Belongs(name string, from *Element, within *Property, attribute bool) strin
 		}
 	}
 	switch {
+	case !attribute && name == "broker":
+		return "move it into <beans>"
 	case len(attributes) > 0 && (attribute || len(elements) == 0):
 		return onOneOf(attributes)
 	case len(elements) > 0:
 		return elements[0].String()
-	case !attribute && name == "broker":
-		return "move it into <beans>"
 	case !attribute && slices.Contains(besideBroker, name):
 		return "move it into <beans>, beside <broker>"
 	}

@@ -96,8 +96,9 @@ var pluginElements = []*Element{
 	{Name: "virtualSelectorCacheBrokerPlugin",
 		Doc: "lets a selectorAware virtual topic keep messages for consumers that are offline",
 		Attributes: []Attribute{
-			attr("persistFile", Text, "", NoEffect,
-				"selectors are kept in the store, and the file is not read"),
+			missing("persistFile", Text, "", differs("selectors are kept in the store, and those that "+
+				"ActiveMQ has written to the file are not read",
+				"after a migration, connect each consumer once before the producers start")),
 			attr("persistInterval", Millis, "600000", NoEffect, "each change is stored at once"),
 			attr("singleSelectorPerDestination", Bool, "false", Supported,
 				"keeps only the latest selector of a queue"),
@@ -202,6 +203,9 @@ var destinationAttributes = []Attribute{
 	attr("properties", Object, "", NoEffect, ""),
 	attr("connectionId", Text, "", NoEffect, ""),
 	attr("sequenceId", Int, "0", NoEffect, ""),
+	attr("connection", Object, "", NoEffect, ""),
+	missing("compositeDestinations", Object, "",
+		refusal("list the names in physicalName, separated by commas")).with(Refused),
 }
 
 var virtualTopicAttributes = []Attribute{

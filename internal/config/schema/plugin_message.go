@@ -13,7 +13,7 @@ var messagePluginElements = []*Element{
 	{Name: "forcePersistencyModeBrokerPlugin", Doc: "overrides the delivery mode",
 		Attributes: forceModeAttributes},
 	{Name: "forcePersistencyModeBroker", Doc: "the same as forcePersistencyModeBrokerPlugin",
-		Attributes: forceModeAttributes},
+		Attributes: append(tolerated(Object, "next"), forceModeAttributes...)},
 	{Name: "discardingDLQBrokerPlugin", Doc: "drops dead letters", Attributes: []Attribute{
 		attr("dropAll", Bool, "true", Supported, "drops those of all destinations"),
 		attr("dropTemporaryQueues", Bool, "true", Supported, "drops those of temporary queues"),

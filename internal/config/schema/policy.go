@@ -23,28 +23,33 @@ var policyElements = []*Element{
 			attr("ptpSuffix", Text, ".PTP", Supported,
 				"in a topic whose name lacks this suffix, such a message reaches nobody"),
 		}},
-	{Name: "noSubscriptionRecoveryPolicy",
+	{Name: "noSubscriptionRecoveryPolicy", Attributes: []Attribute{ownBroker},
 		Doc: "keeps nothing for retroactive consumers, except a retained message"},
-	{Name: "lastImageSubscriptionRecoveryPolicy", Doc: "keeps each topic's last message"},
+	{Name: "lastImageSubscriptionRecoveryPolicy", Attributes: []Attribute{ownBroker},
+		Doc: "keeps each topic's last message"},
 	{Name: "fixedCountSubscriptionRecoveryPolicy",
 		Doc: "keeps a number of each topic's latest messages", Attributes: []Attribute{
 			attr("maximumSize", Int, "100", Supported, "how many messages are kept").from(1),
+			ownBroker,
 		}},
 	{Name: "fixedSizedSubscriptionRecoveryPolicy",
 		Doc: "keeps each topic's latest messages up to a size", Attributes: []Attribute{
 			attr("maximumSize", Int, "65536", Supported, "how many bytes are kept. A message counts as "+
 				"1024 bytes plus its properties and body").from(1),
 			attr("useSharedBuffer", Bool, "true", NoEffect, "each topic always has its own buffer"),
+			attr("buffer", Object, "", NoEffect, ""),
+			ownBroker,
 		}},
 	{Name: "timedSubscriptionRecoveryPolicy",
 		Doc: "keeps each topic's messages for a time", Attributes: []Attribute{
 			attr("recoverDuration", Millis, "60000", Supported, "how long messages are kept").from(0),
+			ownBroker,
 		}},
 	{Name: "queryBasedSubscriptionRecoveryPolicy", Status: Unsupported, Open: true,
 		Gap: unserved("retroactive consumers get no earlier messages",
 			"use <timedSubscriptionRecoveryPolicy> or <fixedCountSubscriptionRecoveryPolicy>"),
 		Doc: "gets old messages from a Java class"},
-	{Name: "retainedMessageSubscriptionRecoveryPolicy",
+	{Name: "retainedMessageSubscriptionRecoveryPolicy", Attributes: []Attribute{ownBroker},
 		Doc: "keeps a topic's last message that has the property ActiveMQ.Retain=true, and delivers it " +
 			"with ActiveMQ.Retained. Such a message without a body clears it. Every topic does this, " +
 			"whatever its policy",
@@ -165,10 +170,17 @@ var policyElements = []*Element{
 		}},
 	{Name: "chainMessageInterceptorStrategy",
 		Doc: "applies several interceptors", Properties: []Property{
-			many("messageInterceptorStrategies", Supported, "the interceptors, in order",
-				"headerMessageInterceptorStrategy"),
+			many("messageStrategies", Supported, "the interceptors, in order", interceptorNames...),
+			many("messageInterceptorStrategies", Supported,
+				"Hopwire only. Another name for messageStrategies", interceptorNames...),
 		}},
 }
+
+var interceptorNames = []string{"headerMessageInterceptorStrategy",
+	"chainMessageInterceptorStrategy"}
+
+// ownBroker is a setting of each recovery policy, which ActiveMQ fills in itself.
+var ownBroker = attr("broker", Object, "", NoEffect, "")
 
 var recoveryNames = []string{"noSubscriptionRecoveryPolicy", "lastImageSubscriptionRecoveryPolicy",
 	"fixedCountSubscriptionRecoveryPolicy", "fixedSizedSubscriptionRecoveryPolicy",
@@ -270,9 +282,10 @@ var policyAttributes = []Attribute{
 	attr("deliverCopiedIds", Bool, "true", Supported, "the messages that a consumer splits, "+
 		"forwards or retries are delivered although they have a known id. With false, their ids "+
 		"count like a producer's").own(),
-	attr("sendReusedIdToDLQ", Bool, "true", Supported, "a message with a known id and a different "+
-		"body becomes a dead letter, and raises a warning. Unless the file says true, it is dropped "+
-		"once the dead letter queue is half full. false always drops it like a repeat").own(),
+	attr("sendReusedIdToDLQ", Bool, "", Supported, "what becomes of a message with a known id and a "+
+		"different body. With true, it is a dead letter, and its sender waits for space. With false, "+
+		"it is dropped like a repeat. If unset, it is a dead letter until the dead letter queue is "+
+		"half full; a destination's first three are kept even then, if they fit").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,
@@ -293,7 +306,9 @@ var policyAttributes = []Attribute{
 			"searched for among the queued messages").from(0),
 	attr("maxAuditDepth", Int, "10000", NoEffect, "maxQueueAuditDepth applies instead").from(0),
 	attr("queuePrefetch", Int, "1000", Supported,
-		"the prefetch of queue consumers that use the client's default").from(0),
+		"the prefetch of queue consumers that use the client's default. With 0 in any of the four "+
+			"prefetches, OpenWire consumers pull each message, and STOMP and MQTT consumers have a "+
+			"prefetch of 1").from(0),
 	attr("queueBrowserPrefetch", Int, "500", Supported,
 		"the prefetch of browsers that use the client's default").from(0),
 	attr("topicPrefetch", Int, "32767", Supported,
@@ -324,7 +339,8 @@ var policyAttributes = []Attribute{
 	attr("advisoryForDiscardingMessages", Bool, "false", Supported,
 		"reports messages dropped for a topic's consumer on ActiveMQ.Advisory.MessageDiscarded.*"),
 	attr("advisoryForSlowConsumers", Bool, "false", Supported, "reports consumers whose prefetch is "+
-		"full while messages wait, on ActiveMQ.Advisory.SlowConsumer.*"),
+		"full while messages wait, and those that an abortSlowAckConsumerStrategy finds slow, on "+
+		"ActiveMQ.Advisory.SlowConsumer.*"),
 	attr("advisoryForFastProducers", Bool, "false", Supported,
 		"reports sends to a full destination on ActiveMQ.Advisory.FastProducer.*"),
 	attr("advisdoryForFastProducers", Bool, "false", Supported,
@@ -347,7 +363,8 @@ var policyAttributes = []Attribute{
 	attr("useTopicSubscriptionInflightStats", Bool, "true", NoEffect, ""),
 	attr("advancedNetworkStatisticsEnabled", Bool, "false", NoEffect,
 		"messages that cross bridges are always counted").since(600),
-	attr("advancedMessageStatisticsEnabled", Bool, "false", NoEffect, "").since(600),
+	missing("advancedMessageStatisticsEnabled", Bool, "false", differs("a destination does not "+
+		"report the id, client and times of its latest message", "use hopwire trace")).since(600),
 	attr("allowTempDestinationStealing", Bool, "false", Supported, "other connections may consume "+
 		"from a temporary destination. With --compat=5 they always may. Watchers always "+
 		"need it").since(518),
@@ -384,6 +401,6 @@ var policyProperties = []Property{
 		"cachedMessageGroupMapFactory", "messageGroupHashBucketFactory",
 		"simpleMessageGroupMapFactory"),
 	one("messageInterceptorStrategy", Supported, "overrides headers of arriving messages",
-		"headerMessageInterceptorStrategy", "chainMessageInterceptorStrategy"),
+		interceptorNames...),
 	one("destination", Supported, "in place of queue or topic", destinationNames...),
 }

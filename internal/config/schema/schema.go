@@ -70,7 +70,7 @@ type Attribute struct {
 	Own      bool     // ActiveMQ does not have it
 	Guards   bool     // it restricts access, so a misspelling or an invalid value must not be skipped
 	Strict   bool     // ActiveMQ refuses a number outside the range, too
-	Lenient  bool     // of a URI's option: a number outside the range is skipped with a warning
+	Lenient  bool     // a number outside the range, or a bad expression, is skipped with a warning
 	Without  string   // a value that turns the feature off, and so is always accepted
 	Default6 string   // the default at compatibility level 6, where it differs
 	Since    int      // 518: only in ActiveMQ 5.18 and later; 600: only in 6.x; 0: in 5.17

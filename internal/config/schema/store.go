@@ -5,7 +5,9 @@ import "slices"
 const storeDirectory = "the directory of the store. By default KahaDB in the broker's directory"
 
 var mKahaDB = &Element{Name: "mKahaDB", Open: true,
-	Doc: "several stores, chosen by destination. Hopwire keeps all in one store",
+	Doc: "several stores, chosen by destination. Hopwire keeps all in one store. If one of them " +
+		"turns concurrentStoreAndDispatchQueues or concurrentStoreAndDispatchTopics off, that applies " +
+		"to all",
 	Attributes: []Attribute{
 		attr("directory", Text, "", Supported, storeDirectory),
 		attr("applyUsage", Bool, "false", Supported, "the usage of each filteredKahaDB limits its "+
@@ -40,10 +42,18 @@ var storeElements = []*Element{
 				"what happens to prepared "+
 					"XA transactions at start. With NEVER they wait for their transaction manager").
 				oneOf("NEVER", "COMMIT", "ROLLBACK"),
-			attr("enableJournalDiskSyncs", Bool, "true", NoEffect, "a confirmed message is always on disk"),
-			attr("journalDiskSyncStrategy", Text, "ALWAYS", NoEffect,
-				"a confirmed message is always on disk").
+			attr("concurrentStoreAndDispatchQueues", Bool, "true", Supported, "if false, a queue's "+
+				"consumer receives a persistent message only after it is stored. A repeat after a crash "+
+				"then has the redelivered flag, unless the disk was full. Each delivery waits for one "+
+				"sync").lenient(),
+			attr("concurrentStoreAndDispatchTopics", Bool, "true", Supported,
+				"the same for durable subscribers. ActiveMQ's default is false").lenient(),
+			missing("enableJournalDiskSyncs", Bool, "true", alwaysSynced),
+			missing("journalDiskSyncStrategy", Text, "ALWAYS", alwaysSynced).
 				oneOf("ALWAYS", "PERIODIC", "NEVER"),
+			missing("archiveDataLogs", Bool, "false", unserved("no archive of the journal is kept, so "+
+				"consumed messages cannot be recovered", "keep copies in another queue, with a "+
+				"<compositeQueue>").strictOnly()),
 			missing("useLock", Bool, "true", differs("the store is always locked, so a second broker waits",
 				"give each broker a directory of its own")),
 			attr("lockKeepAlivePeriod", Millis, "0", Supported, "how often the master checks that it still "+
@@ -62,9 +72,8 @@ var storeElements = []*Element{
 				"journalDiskSyncInterval databaseLockedWaitDelay checkpointInterval cleanupInterval"),
 			tolerated(Text, "indexDirectory brokerName directoryArchive preallocationScope "+
 				"preallocationStrategy dataFileFactory"),
-			tolerated(Bool, "archiveCorruptedIndex archiveDataLogs checkForCorruptJournalFiles "+
-				"checksumJournalFiles cleanupOnStop compactAcksIgnoresStoreGrowth "+
-				"concurrentStoreAndDispatchQueues concurrentStoreAndDispatchTopics enableAckCompaction "+
+			tolerated(Bool, "archiveCorruptedIndex checkForCorruptJournalFiles "+
+				"checksumJournalFiles cleanupOnStop compactAcksIgnoresStoreGrowth enableAckCompaction "+
 				"enableIndexDiskSyncs enableIndexPageCaching enableIndexRecoveryFile enableIndexWriteAsync "+
 				"enableSubscriptionStatistics forceRecoverIndex ignoreMissingJournalfiles "+
 				"rewriteOnRedelivery stopOnError useIndexLFRUEviction"))},

@@ -21,7 +21,8 @@ var sslContext = &Element{Name: "sslContext", Doc: "keys and certificates for TL
 		attr("secureRandomAlgorithm", Text, "SHA1PRNG", NoEffect, ""),
 		attr("secureRandom", Object, "", NoEffect, ""),
 		attr("protocol", Text, "TLS", NoEffect, "enabledProtocols in a URI selects the versions"),
-		attr("provider", Text, "", NoEffect, ""),
+		missing("provider", Text, "", differs("Go's TLS is used, not a security provider of Java",
+			removeIt)),
 	}, Properties: []Property{
 		missingChild("keyManagers", noJavaCode),
 		missingChild("trustManagers", noJavaCode).with(Restricts),

@@ -16,8 +16,8 @@ var transportElements = []*Element{
 				"the multicast:// address on which the connector is announced"),
 			missing("discoveryAgent", Object, "", unserved("the connector is not announced",
 				"set discoveryUri to a multicast:// address")),
-			attr("enableStatusMonitor", Bool, "false", NoEffect,
-				"soWriteTimeout closes blocked connections"),
+			missing("enableStatusMonitor", Bool, "false", differs("a connection that accepts no data is "+
+				"closed after five minutes", "set transport.soWriteTimeout in the uri")),
 			attr("disableAsyncDispatch", Bool, "false", NoEffect, ""),
 			attr("updateClusterClients", Bool, "false", Supported,
 				"sends failover clients the addresses of brokers that join the network"),
@@ -146,9 +146,9 @@ var socketOptions = []Attribute{
 	attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
 		"system's default. ActiveMQ's default is 65536").intFrom(0),
 	attr("ioBufferSize", Size, "8192", NoEffect, ""),
-	attr("trafficClass", Int, "0", NoEffect, ""),
-	attr("diffServ", Text, "", NoEffect, ""),
-	attr("typeOfService", Text, "", NoEffect, ""),
+	missing("trafficClass", Int, "0", noPacketMark),
+	missing("diffServ", Text, "", noPacketMark).without("0"),
+	missing("typeOfService", Text, "", noPacketMark).without("0"),
 	missing("trace", Bool, "false", noTrace),
 	attr("useInactivityMonitor", Bool, "true", Supported, "closes silent connections"),
 	attr("useKeepAlive", Bool, "true", Supported, "sends OpenWire keep-alives. Even with false, a"+
@@ -220,7 +220,8 @@ var protocolOptions = map[string][]Attribute{
 		attr("compositeTopics", Bool, "false", Supported,
 			"MQTT: a comma in the topic of a PUBLISH separates topics, as in ActiveMQ").own(),
 		attr("activeMQSubscriptionPrefetch", Int, "0", Supported,
-			"MQTT: the prefetch size of every subscription. 0 means the default for its kind"),
+			"MQTT: the prefetch of every subscription, whatever its policy says. 0 means the default "+
+				"for its kind"),
 	},
 	"amqp": append([]Attribute{amqpTransformer, amqpProducerCredit, amqpIdleTimeout,
 		attr("rejectFailedDeliveries", Bool, "false", Supported, "AMQP: delivery-failed and a rollback "+
@@ -270,8 +271,8 @@ var webSocketOptions = []Attribute{
 	attr("websocket.maxTextMessageSize", Text, "", NoEffect, "wireFormat.maxFrameSize applies"),
 	attr("websocket.maxBinaryMessageSize", Text, "", NoEffect, "wireFormat.maxFrameSize applies"),
 	attr("websocket.maxFrameSize", Text, "", NoEffect, "wireFormat.maxFrameSize applies"),
-	attr("websocket.maxIdleTime", Text, "", NoEffect, "use the protocol's heartbeats, or soTimeout"),
-	attr("websocket.idleTimeout", Text, "", NoEffect, "use the protocol's heartbeats, or soTimeout"),
+	missing("websocket.maxIdleTime", Text, "", noIdleLimit).without("0"),
+	missing("websocket.idleTimeout", Text, "", noIdleLimit).without("0"),
 	attr("websocket.bufferSize", Text, "", NoEffect, ""),
 	attr("websocket.inputBufferSize", Text, "", NoEffect, ""),
 	attr("websocket.outputBufferSize", Text, "", NoEffect, ""),

@@ -65,6 +65,7 @@ const (
 	LoginFileUnreadable Rule = "login-file-unreadable"
 	TokenEndpoint       Rule = "token-endpoint"
 	WebServer           Rule = "web-server"
+	HTTPPeers           Rule = "http-peers"
 	KeyStoreInvalid     Rule = "key-store-invalid"
 	KeyStoreUnreadable  Rule = "key-store-unreadable"
 	TrustedCertificate  Rule = "trusted-certificate"
@@ -106,8 +107,8 @@ type Finding struct {
 	Text, Consequence, Fix string
 	// Err is the cause, for a key store that cannot be used.
 	Err error
-	// StrictOnly marks a risk with which files have passed the checklist for production in some
-	// release. Scripts depend on that exit code, so the risk fails only the strict checklist.
+	// StrictOnly marks a risk or a missing feature with which files have passed in some release.
+	// Scripts depend on that exit code, so the finding fails only the strict checklist.
 	StrictOnly bool
 }
 
@@ -126,7 +127,7 @@ func (f Finding) Line() string {
 // Verdict sums up the findings.
 type Verdict string
 
-// The verdicts. Differences and risks do not lower a verdict.
+// The verdicts. Differences, risks and StrictOnly findings do not lower a verdict.
 const (
 	Served       Verdict = "served"
 	PartlyServed Verdict = "partly served"
@@ -137,10 +138,10 @@ const (
 func VerdictOf(findings []Finding) Verdict {
 	verdict := Served
 	for _, f := range findings {
-		switch f.Level {
-		case Error:
+		switch {
+		case f.Level == Error:
 			return Refused
-		case NotServed:
+		case f.Level == NotServed && !f.StrictOnly:
 			verdict = PartlyServed
 		}
 	}

@@ -53,12 +53,12 @@ var productionItems = []struct {
 }
 
 // CheckProduction goes through the checklist. It fills in r.Production, and adds a risk for each
-// place that fails an item. A risk that is StrictOnly fails the last item only if strict is set.
+// place that fails an item. A StrictOnly finding fails the last item only if strict is set.
 func (r *Report) CheckProduction(strict bool) {
 	clean := true
 	for _, f := range r.Findings {
 		switch {
-		case f.Level == Risk && f.StrictOnly && !strict:
+		case (f.Level == Risk || f.Level == NotServed) && f.StrictOnly && !strict:
 			r.Tolerated++
 		case f.Level == Error, f.Level == NotServed, f.Level == Risk:
 			clean = false
