@@ -25,7 +25,7 @@ func (s *Session) Browser(ctx context.Context, queue *Destination, opts ...Consu
 			FormatDestination(k.info.Destination))
 	}
 	if k.info.PrefetchSize == 0 {
-		k.info.PrefetchSize = 1 // a browser cannot pull
+		k.info.PrefetchSize = 1 // one message at a time, without the round trip of a pull
 	}
 	if err := k.register(ctx); err != nil {
 		return nil, err
@@ -44,6 +44,9 @@ func (b *Browser) Next(ctx context.Context) (*Message, error) {
 		}
 		if over {
 			return nil, io.EOF
+		}
+		if err := k.pullIfNeeded(ctx); err != nil { // the broker's policy may have set prefetch 0
+			return nil, err
 		}
 		if err := k.await(ctx); err != nil {
 			return nil, err
@@ -65,7 +68,8 @@ func (b *Browser) take() (m *Message, over bool, err error) {
 	d := k.queue[0]
 	k.queue = k.queue[1:]
 	k.delivered = append(k.delivered, d)
-	if 2*len(k.delivered) >= int(k.info.PrefetchSize) {
+	// The broker's policy may have lowered the prefetch without telling the client.
+	if 2*len(k.delivered) >= int(k.info.PrefetchSize) || len(k.queue) == 0 {
 		err = k.consumedLocked(k.delivered, openwire.AckStandard)
 	}
 	return d.received(), false, err

@@ -152,9 +152,7 @@ func (c *Consumer) Stats() Stats {
 func (c *Consumer) start() {
 	m, info := c.m, c.info
 	p := m.dests.Policies().Find(c.members[0])
-	c.window = inflight.New(
-		p.Window(c.members[0], int(info.PrefetchSize), info.SubscriptionName != "", info.Browser),
-		p.Prefetch.Extension)
+	c.window = inflight.New(c.prefetchFor(info.PrefetchSize), p.Prefetch.Extension)
 	c.topicPrefetch = c.window.Prefetch()
 	c.setPendingLimit(p)
 	if c.limit.max < 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 )
@@ -51,6 +52,39 @@ func (c *Consumer) PassOver(m *message.Message, redelivery int32) {
 		c.request = passedOver
 	}
 }
+
+// prefetchFor returns the prefetch that the consumer has if its client asks for a certain one.
+func (c *Consumer) prefetchFor(asked int32) int {
+	if c.info.PrefetchIsChosen {
+		return int(asked)
+	}
+	first := c.members[0]
+	n := c.m.dests.Policies().Find(first).Window(first, int(asked), c.info.SubscriptionName != "",
+		c.info.Browser)
+	if n == 0 && asked > 0 && !c.canPull() {
+		return 1
+	}
+	return n
+}
+
+// canPull reports whether the client can be told to pull each message. STOMP, MQTT and bridges have
+// no such command, and the Java client never pulls the advisories that it subscribes to itself.
+func (c *Consumer) canPull() bool {
+	p := c.conn.Remote.Protocol
+	return p != conn.STOMP && p != conn.MQTT && !c.conn.IsBridge && !c.members[0].IsAdvisory()
+}
+
+// announcePull tells the client if a policy has replaced its prefetch by 0. A client pulls only if
+// it knows that, so each side would otherwise wait for the other. As in ActiveMQ, no other change
+// of the prefetch is announced.
+func (c *Consumer) announcePull(asked int32) {
+	if asked > 0 && c.prefetchFor(asked) == 0 {
+		c.conn.Out.Send(&message.ConsumerControl{Consumer: c.info.ID})
+	}
+}
+
+// MustPull reports whether the consumer receives only the messages that its client pulls.
+func (c *Consumer) MustPull() bool { return c.credit == nil && c.window.Prefetch() == 0 }
 
 // Pull executes a MessagePull.
 func (s *Set) Pull(cmd *message.MessagePull) {

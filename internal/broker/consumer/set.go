@@ -60,6 +60,7 @@ func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	s.byID[info.ID] = c
 	s.order = append(s.order, c)
 	s.m.sets[s.conn] = s
+	c.announcePull(info.PrefetchSize) // before the response, after which the client may receive
 	switch c.tempWatch = c.isTempWatch(); {
 	case c.awaitsNetwork():
 		c.start()
@@ -309,9 +310,8 @@ func (s *Set) SetPrefetch(cmd *message.ConsumerControl) {
 	if c == nil || c.window == nil {
 		return
 	}
-	first := c.members[0]
-	c.window.SetPrefetch(s.m.dests.Policies().Find(first).Window(first, int(cmd.Prefetch),
-		c.durable != nil, c.info.Browser))
+	c.announcePull(cmd.Prefetch)
+	c.window.SetPrefetch(c.prefetchFor(cmd.Prefetch))
 	c.topicPrefetch = c.window.Prefetch()
 	c.resumeOrBrowse()
 }

@@ -69,6 +69,9 @@ type ConsumerInfo struct {
 	// AckedOnDelivery means that the front acknowledges each message when it writes it to the socket,
 	// as for STOMP's ack:auto. OpenWire has no such mode.
 	AckedOnDelivery bool
+	// PrefetchIsChosen means that the operator has set PrefetchSize on the connector. A policy does
+	// not replace it, even if it equals a client's default.
+	PrefetchIsChosen bool
 }
 
 // NetworkFilter is the condition a bridge attaches to its subscription (OpenWire 91).
