@@ -161,6 +161,9 @@ type explainer struct {
 	spilled    int64
 	unreadable int64 // messages that could not be compared with id
 
+	// otherTopics counts the entries of a topic's subscriptions that were published to another topic.
+	otherTopics entryCount
+
 	queues   []*dest.Destination // still to be examined
 	d        *dest.Destination   // the current queue
 	next     uint64              // the sequence at which its examination resumes
@@ -168,6 +171,36 @@ type explainer struct {
 	first    *queue.Entry        // the oldest of those
 	readErr  bool
 	withheld []txn.Withheld // still to be compared with id
+}
+
+type entryCount struct {
+	all  int64
+	held int
+}
+
+func (n *entryCount) add(e *queue.Entry) {
+	n.all++
+	if e.Held() {
+		n.held++
+	}
+}
+
+// addSubscriptions adds the messages of a topic's durable subscriptions to its status. A
+// subscription with a wildcard also has the messages of other topics, which are left out as far as
+// they are in memory.
+func (x *explainer) addSubscriptions(out *Explanation) {
+	for _, h := range x.named.Bindings {
+		q := h.Sub.Dest.Queue
+		out.Status.Size += q.Len()
+		out.Status.InFlight += q.HeldCount()
+		if h.Sub.Dest.Name != x.named.Name && q.PagedOut() > 0 && out.Remark == "" {
+			out.Remark = "the numbers include messages of other topics in durable subscription " +
+				h.Sub.String()
+		}
+	}
+	// Some of the counted entries may have been consumed between two slices.
+	out.Status.Size = max(0, out.Status.Size-x.otherTopics.all)
+	out.Status.InFlight = max(0, out.Status.InFlight-x.otherTopics.held)
 }
 
 func (x *explainer) row(reason message.Reason, who string) *ExplainRow {
@@ -231,10 +264,7 @@ func (x *explainer) answer() {
 	out := &Explanation{Status: x.destinationStatus(x.named), Stored: x.stored, StoredOldest: x.oldest,
 		Spilled: x.spilled, Found: x.found, Remark: x.virtualRemark(x.named),
 		Policy: x.policyText(x.named)}
-	for _, h := range x.named.Bindings { // a topic has no entries of its own
-		out.Status.Size += h.Sub.Dest.Queue.Len()
-		out.Status.InFlight += h.Sub.Dest.Queue.HeldCount()
-	}
+	x.addSubscriptions(out)
 	if x.unreadable > 0 && !x.found {
 		out.Remark = plural.Of(x.unreadable, "message") + " here cannot be read (CORRUPT), so the" +
 			" message may be here after all"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/peering"
@@ -85,7 +86,9 @@ func (x *explainer) scanMemory() {
 		return
 	}
 	x.next = x.d.Queue.Walk(x.next, explainSlice, func(e *queue.Entry) {
-		if x.id == nil || e.Message.ID.Is(*x.id) {
+		if x.id == nil && x.d.Durable != nil && e.Message.Destination != x.named.Name {
+			x.otherTopics.add(e)
+		} else if x.id == nil || e.Message.ID.Is(*x.id) {
 			x.found = true
 			x.explainEntry(e)
 		}
@@ -238,8 +241,10 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 		x.add(message.Expired, "", e)
 	case len(x.d.Queue.Cursors()) == 0:
 		x.add(x.reasonWithoutSubscriber(x.d), x.durableLabel(), e)
-	case e.AwaitsSpace():
+	case e.AwaitsSpace() && x.d.Policy.DuplicateWindow > 0:
 		x.add(message.StoreFull, "messages with an id that are not written yet", e)
+	case e.AwaitsSpace(): // under concurrentStoreAndDispatchQueues="false"
+		x.add(message.StoreFull, "messages that are not written yet", e)
 	default:
 		x.d.Queue.Explain(e, func(c *queue.Cursor, v message.Decision) {
 			if v.Outcome != message.Refuse {
@@ -321,6 +326,17 @@ func (row *ExplainRow) setConsumer(c *consumer.Consumer) {
 	row.Member = c.Conn().Remote.Member
 	row.Protocol = c.Conn().Remote.Protocol
 	row.Remedy = inTermsOf(row.Protocol, row.Remedy)
+	switch {
+	case row.Reason != message.WindowFull:
+	case c.MustPull() && c.Info().PrefetchSize > 0:
+		row.Remedy = "make the consumer call receive, or raise the prefetch of 0 in the policyEntry," +
+			" with which a MessageListener receives nothing"
+	case c.MustPull():
+		row.Remedy = "make the consumer call receive, because its prefetch is 0"
+	case row.Protocol == conn.MQTT:
+		row.Remedy += "; if it acknowledges in larger batches, raise" +
+			" transport.activeMQSubscriptionPrefetch on its connector"
+	}
 }
 
 func (x *explainer) add(reason message.Reason, who string, e *queue.Entry) *ExplainRow {
