@@ -115,7 +115,8 @@ var connectCodes = map[message.ErrorKind]code{message.Denied: notAuthorized,
 
 func (c *connection) connect(p *connectPacket) {
 	c.peer, c.clientID = p.peer, cmp.Or(p.clientID, string(c.client.ID))
-	if p.willRefused != nil && p.peer.version == v5 {
+	// By default, a bridge of Mosquitto has a will below $SYS. That is dropped in every version.
+	if p.willRefused != nil && p.willRefused != errDollarTopic && p.peer.version == v5 {
 		c.client.Refuse(p.willRefused)
 		c.abort(p.willRefused)
 		return
@@ -185,7 +186,7 @@ func (c *connection) openSession(p *connectPacket) {
 	if c.closing {
 		return
 	}
-	if c.peer.version == v5 {
+	if c.peer.version == v5 || c.peer.isBridge {
 		c.origin = originOf(c.clientID)
 	}
 	if p.willRefused != nil {
@@ -252,9 +253,9 @@ func (c *connection) connAckProperties(p *connectPacket, keepAlive time.Duration
 	return b
 }
 
-// originOf returns the producer number used in the message ids of an MQTT 5 client. It depends only
-// on the client id, so that the No Local option recognizes the client's own messages even after a
-// reconnect or on another broker.
+// originOf returns the producer number used in the message ids of an MQTT 5 client or a bridge. It
+// depends only on the client id, so that the No Local option recognizes the client's own messages
+// even after a reconnect or on another broker.
 func originOf(clientID string) int64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(clientID)) // it never fails

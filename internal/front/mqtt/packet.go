@@ -156,6 +156,9 @@ type peer struct {
 	aliases     int  // Topic Alias Maximum, at most maxAliases
 	window      int  // Receive Maximum
 	noReasons   bool // Request Problem Information is 0: no reason strings in acknowledgements
+	// isBridge is set by bridgeFlag. Such a client must not receive its own messages, and needs the
+	// retain flag of live messages. With MQTT 5, a bridge asks for both in each SUBSCRIBE.
+	isBridge bool
 }
 
 // The reader's frames. A PUBLISH of QoS 0 is a plain *message.Message.

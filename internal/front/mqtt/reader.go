@@ -166,8 +166,15 @@ const (
 	userFlag       = 128
 )
 
+// bridgeFlag is the bit of the protocol level with which Mosquitto says that it is a bridge.
+const bridgeFlag = 0x80
+
 func (r *reader) connect(f *fields) message.Command {
 	name, v := f.text(), version(f.number(1))
+	isBridge := v == v31|bridgeFlag || v == v311|bridgeFlag
+	if isBridge {
+		v &^= bridgeFlag
+	}
 	switch {
 	case name != "MQTT" && name != "MQIsdp":
 		f.fail(malformed, "the protocol name is %.20q", name)
@@ -184,7 +191,8 @@ func (r *reader) connect(f *fields) message.Command {
 	p.peer = &peer{version: v, window: int(cmp.Or(props.numbers[receiveMax], maxString)),
 		packetLimit: int(min(maxPacket, cmp.Or(props.numbers[packetMax], maxPacket))),
 		aliases:     int(min(maxAliases, props.numbers[aliasMax])),
-		noReasons:   props.has(wantsProblems) && props.numbers[wantsProblems] == 0}
+		noReasons:   props.has(wantsProblems) && props.numbers[wantsProblems] == 0,
+		isBridge:    isBridge}
 	p.session.CleanStart, p.session.Expiry = flags&cleanFlag != 0, props.numbers[sessionExpiry]
 	if v < v5 && !p.session.CleanStart {
 		p.session.Expiry = sessions.Never

@@ -149,6 +149,10 @@ func (c *connection) plan(q request) *sessions.Subscription {
 	filter, shared := cutShare(sub.Filter)
 	topic := c.destination(filter)
 	sub.Topic = topic.Name
+	if c.peer.isBridge {
+		sub.NoLocal = !shared
+		sub.RetainAsPublished = true
+	}
 	switch {
 	case shared:
 		// A message that one member leaves unacknowledged is redelivered to another. QoS 2 forbids that,
@@ -211,6 +215,7 @@ func (c *connection) open(sub *sessions.Subscription, retroactive bool,
 		info.PrefetchSize = durablePrefetch
 	}
 	info.PrefetchSize = cmp.Or(c.prefetch, info.PrefetchSize)
+	info.PrefetchIsChosen = c.prefetch > 0
 	if sub.Shared {
 		c.client.Execute(message.SharedConsumerInfo{ConsumerInfo: info}, done)
 	} else {
