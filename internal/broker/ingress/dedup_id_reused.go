@@ -3,6 +3,7 @@ package ingress
 import (
 	"cmp"
 	"math"
+	"time"
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
@@ -41,17 +42,54 @@ func (in *Ingress) fullDeadLetterQueue(s *Send) *dest.Destination {
 	return nil
 }
 
+// firstReuses is how many messages of a reuseSeries are kept even in a dead letter queue that is
+// half full. An operator then has examples to look at.
+const firstReuses = 3
+
+// reuseSeries counts the messages with a reused id that have arrived at one destination. It begins
+// again after a whole duplicateWindow without any.
+type reuseSeries struct {
+	kept   int
+	latest time.Duration // monotonic
+}
+
+// continueReuses returns the series to which a message belongs that arrives now.
+func (in *Ingress) continueReuses(d *dest.Destination) *reuseSeries {
+	series, now := &in.state.Get(d).reuses, in.rt.Mono()
+	if now-series.latest > d.Policy.DuplicateWindow {
+		series.kept = 0
+	}
+	series.latest = now
+	return series
+}
+
 // hasSpareSpace reports whether the dead letter of a reused id may be kept although its sender does
 // not wait for space. The dead letter queue may grow until it holds as much as is still free within
 // each of its limits. The other half remains for real dead letters and for other senders.
-func (in *Ingress) hasSpareSpace(l dest.DeadLetter) bool {
+// One of the first messages of a series may take half of what is free, so it never fills a limit.
+func (in *Ingress) hasSpareSpace(l dest.DeadLetter, isAmongFirst bool) bool {
 	for _, name := range in.dests.Expand(l.From.Policy.DeadLetter.Target(l.From.Name, "")) {
 		dlq := in.dests.Find(name)
-		if dlq != nil && dlq.Queue != nil && in.isHalfFull(dlq) {
+		if dlq == nil || dlq.Queue == nil || !in.isHalfFull(dlq) {
+			continue
+		}
+		if !isAmongFirst || !in.hasFree(dlq, 2*l.Message.Size()) {
 			return false
 		}
 	}
 	return true
+}
+
+// hasFree reports whether a queue can take more than a number of bytes within all of its limits.
+func (in *Ingress) hasFree(dlq *dest.Destination, bytes int64) bool {
+	if in.rt.Persistent {
+		return in.freeStoreBytes(dlq) > bytes
+	}
+	temp := &in.dests.Temp
+	if temp.Enabled() && temp.LimitBytes() > 0 && temp.Space().UsedBytes+bytes >= temp.LimitBytes() {
+		return false
+	}
+	return !dlq.MemoryBeyond(-bytes)
 }
 
 func (in *Ingress) isHalfFull(dlq *dest.Destination) bool {
@@ -93,6 +131,7 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 	keepsAll := d.Policy.ReusedIDs == policy.KeepAllReusedIDs
 	result := " is dropped, because the deadLetterStrategy does not keep it"
 	isKept := false
+	series := in.continueReuses(d)
 	for _, member := range s.Name.Split() { // a retry returns a dead letter to only one destination
 		if member.IsTemp() && !in.dests.Exists(member) {
 			continue
@@ -100,7 +139,7 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 		l.From = in.dests.Get(member)
 		h := in.dests.DeadLetterHandler(l)
 		// One member's dead letter must not use up the space for those of the later members.
-		if h != nil && !keepsAll && !isKept && !in.hasSpareSpace(l) {
+		if h != nil && !keepsAll && !isKept && !in.hasSpareSpace(l, series.kept < firstReuses) {
 			h = nil
 			result = " is dropped, because the dead letter queue has used half of its space"
 		}
@@ -113,6 +152,7 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 	}
 	if isKept {
 		result = " is a dead letter"
+		series.kept++
 		// The id only saves a second dead letter, so it must not delay the sends with new ids.
 		if keepsAll || !in.idsFull(d) {
 			in.addID(s, key)

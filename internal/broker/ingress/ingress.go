@@ -148,6 +148,7 @@ type destState struct {
 	blocked blockedSends
 	load    dedupLoad
 	ids     destIDs
+	reuses  reuseSeries
 	// lastResend is when an ActiveMQ peer last sent a duplicate; monotonic.
 	lastResend time.Duration
 	// composite is the latest composite destination whose sends were audited here, or zero.
