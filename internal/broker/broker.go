@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"iter"
+	"time"
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
@@ -68,6 +69,7 @@ type Broker struct {
 	separator    policy.PathSeparator
 	dispatched   func()          // Options.Dispatched
 	stop         *stop           // nil until Stop
+	gracePeriod  time.Duration   // Options.StopGracePeriod
 	traced       *trace.Recorder // it keeps its steps while rt.Trace is nil
 	sendsSpans   bool
 }
@@ -85,6 +87,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups,
 			anyTakeover: o.TakeoverByAnyUser, isOutdated: o.IsOutdated},
 		dispatched: o.Dispatched, separator: o.MessagePlugins.PathSeparator,
+		gracePeriod: o.StopGracePeriod,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)
 	b.createParts(storage, &o)
@@ -149,6 +152,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
 		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps,
 		OfflineTimeout: o.OfflineDurableTimeout, OfflineCheck: o.OfflineDurableCheck,
+		StoresQueuesFirst: o.StoresQueuesFirst, StoresTopicsFirst: o.StoresTopicsFirst,
 		MissingRereads: o.MissingRereads, StoreFilters: o.StoreFilters, MinIndexed: o.MinIndexed,
 		CachedSelectors: o.Stored.CachedSelectors, NetworkDurables: o.Stored.NetworkDurables})
 	b.access = access.New(rt, b.dests, o.Authorizer, o.Authenticator != nil)

@@ -56,6 +56,11 @@ type Options struct {
 	// AckLinger is how long changes that nobody waits for may be delayed to share a sync. Messages
 	// whose acknowledgements a crash loses are redelivered.
 	AckLinger time.Duration
+	// StoresQueuesFirst and StoresTopicsFirst are those of dest.Config.
+	StoresQueuesFirst, StoresTopicsFirst bool
+	// StopGracePeriod is how long clients may continue their open work in a clean stop. With 0, they
+	// have 2 s, and only while they are not silent for 0.5 s.
+	StopGracePeriod time.Duration
 	// Shrink is for tests; see core.Runtime.
 	Shrink uint
 	// HubLinks replaces network.HubLinks for the routes of spokes, so that tests need few brokers.

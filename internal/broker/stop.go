@@ -12,12 +12,15 @@ import (
 
 // The time limits of a clean stop.
 const (
-	// settleTime is how long clients may continue their open work.
+	// settleTime is how long clients may continue their open work. Options.StopGracePeriod replaces
+	// it, and settleSilence too.
 	settleTime = 2 * time.Second
 	// settleSilence is how long a client with open work may be silent meanwhile.
 	settleSilence = 500 * time.Millisecond
 	// settleTick is how often the connections are checked.
 	settleTick = 10 * time.Millisecond
+	// graceReport is how often the wait of a long grace period counts as progress.
+	graceReport = 5 * time.Second
 	// leaveTime is how long clients may take to close their side. It is longer than a session waits.
 	leaveTime = 6 * time.Second
 )
@@ -28,6 +31,7 @@ const (
 type stop struct {
 	phase     phase
 	began     time.Duration // the start of the phase; monotonic
+	reported  time.Duration // when settling last reported progress, counted from began
 	unsettled []*Connection
 	tick      bool  // it is time to check unsettled
 	together  bool  // see StopForSuccessor
@@ -58,7 +62,8 @@ const (
 // Stop stops the broker cleanly. When done is called, everything confirmed is in the store, and so
 // are the persistent sends that need no confirmation. Other blocked sends are dropped; their
 // clients repeat them. Each phase may wait for the store. progress is called at the start of each
-// later phase, and after each write while blocked sends are being stored.
+// later phase, after each write while blocked sends are being stored, and during a long grace
+// period.
 func (b *Broker) Stop(progress, done func()) {
 	b.beginStop(&stop{progress: progress, done: done}, b.conns.All())
 }
@@ -85,6 +90,10 @@ func (b *Broker) StopForSuccessor(progress, done func()) {
 	b.Stop(progress, done)
 	b.stop.together = true
 }
+
+// DropGracePeriod makes the stop that follows use the default limits. Call it if the broker stops
+// because it is too sick to serve its clients, who would otherwise wait for its successor.
+func (b *Broker) DropGracePeriod() { b.gracePeriod = 0 }
 
 func (b *Broker) scheduleStopTick() {
 	b.rt.After(settleTick, func() {
@@ -116,6 +125,10 @@ func (b *Broker) advanceStop() {
 			return // checking all windows in every iteration would be too slow
 		}
 		s.tick = false
+		if waited := b.rt.Mono() - s.began; waited < b.gracePeriod && waited-s.reported >= graceReport {
+			s.reported = waited
+			s.progress()
+		}
 		if s.together && slices.ContainsFunc(s.unsettled, (*Connection).isAcknowledging) {
 			return
 		}
@@ -150,6 +163,9 @@ func (b *Broker) storeBlocked() (waiting bool) {
 // mayContinue reports whether the connection still has time for its open work.
 func (c *Connection) mayContinue() bool {
 	began, now := c.b.stop.began, c.b.rt.Mono()
+	if period := c.b.gracePeriod; period > 0 {
+		return now-began < period // a consumer is silent while it works on a message
+	}
 	return now-began < settleTime && now-max(began, c.lastActive) < settleSilence
 }
 

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 
 // The time limits of an evacuation.
 const (
-	// evacuationTime limits all of it.
+	// evacuationTime limits all of it. The part of a grace period that clients use is added.
 	evacuationTime = 5 * time.Second
 	// failoverTime is how long consumers may take to appear on another broker, how long producers
 	// wait for their earlier messages to leave, and how long a peer may confirm nothing.
@@ -109,7 +110,9 @@ func (b *Broker) advanceEvacuation() {
 	e.noteArrivals(now)
 	hasForwarded := len(s.unsettled) == 0 && !b.hasMoreToForward()
 	knowsGroups := b.dests.PrepareStop()
-	isOver := now-s.began >= evacuationTime || (hasForwarded && knowsGroups && !b.isHandingOver())
+	graceUsed := min(b.gracePeriod, cmp.Or(e.settled, now)-s.began)
+	isOver := now-s.began >= evacuationTime+graceUsed ||
+		(hasForwarded && knowsGroups && !b.isHandingOver())
 	if hasForwarded || now-s.began >= failoverTime {
 		for _, c := range b.conns.All() {
 			b.connections[c].releaseProducer()

@@ -72,6 +72,7 @@ func (b *Broker) watch(ctx context.Context) {
 		successor = h.To
 		why = string(h.Cause) + ", so it hands over to " + successor
 		b.logHandOver(h)
+		b.loop.Post(b.core.DropGracePeriod)
 		b.lapses.noteOwnLoss(b.config, string(h.Cause))
 	case err = <-b.failed:
 		if b.isReplicated() && errors.Is(err, ErrLeaseLost) {
@@ -126,7 +127,7 @@ func (b *Broker) shutdown(cause error) error {
 	}
 	failed := cause
 	if cause == nil {
-		cause = errors.Join(within(phaseTimeout+inquiry.LeaveTime, b.evacuate),
+		cause = errors.Join(within(phaseTimeout+inquiry.LeaveTime+b.config.StopGracePeriod, b.evacuate),
 			runPhase(b.stopBridges), b.stopCore(), b.flush())
 	}
 	b.group.Stop()

@@ -133,6 +133,9 @@ func (c *Consumer) CheckSlow(p *policy.Entry) (d *dest.Destination, why string) 
 			s.count = 0
 			return d, ""
 		}
+		if s.count == 0 && !s.active { // otherwise it has been reported
+			c.m.Events.Slow.Notify(Slow{c, d})
+		}
 		if s.count++; strategy.Over(silent-strategy.MaxTimeSinceLastAck, s.count) {
 			return d, fmt.Sprintf("it has not acknowledged anything for %v and holds %s",
 				silent.Round(time.Second/10), plural.Of(unacked, "message"))

@@ -155,6 +155,9 @@ func (s *Durable) added(e *queue.Entry, log *journal.LogPut, w journal.Waiter) {
 	if w != nil {
 		w.Await(e)
 	}
+	if d.r.cfg.StoresTopicsFirst {
+		e.AwaitWrite()
+	}
 }
 
 // Put adds a message to this one subscription as if it had just been published. w may be nil.

@@ -67,6 +67,9 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 	if w != nil {
 		w.Await(e)
 	}
+	if r.cfg.StoresQueuesFirst {
+		e.AwaitWrite()
+	}
 }
 
 func (d *Destination) charge(e *queue.Entry) {

@@ -114,6 +114,11 @@ func SuggestsClockSkew(m *message.Message, now int64) bool {
 func (d *Destination) countExpired(m *message.Message) {
 	d.Trace(trace.Expired, "", m)
 	d.Counts.Expired++
+	if d.Durable != nil { // as in ActiveMQ, a topic counts the message once for each subscription
+		if topic := d.r.Find(m.Destination); topic != nil {
+			topic.Counts.Expired++
+		}
+	}
 	d.r.rt.Counts.Expired++
 	d.r.Events.Expired.Notify(Target{d, m})
 }

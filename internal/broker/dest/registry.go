@@ -42,6 +42,9 @@ type Config struct {
 	// MissingRereads is how often, a second apart, a queue reads again before it writes off stored
 	// messages that it cannot find. A database may show them later.
 	MissingRereads int
+	// With StoresQueuesFirst, a queue's clients receive a persistent message only when it is durable.
+	// StoresTopicsFirst is the same for durable subscribers.
+	StoresQueuesFirst, StoresTopicsFirst bool
 	// MinIndexed replaces defaultMinIndexed, unless it is 0.
 	MinIndexed int64
 

@@ -532,6 +532,15 @@ func (q *Queue) Committed(e *Entry) {
 	}
 }
 
+// AwaitWrite keeps a stored entry from clients until it is durable, with the exception of
+// WriteHeld. An entry that waits already keeps its own rule.
+func (e *Entry) AwaitWrite() {
+	if !e.DeliverWhenDurable {
+		e.DeliverWhenDurable = true
+		e.MayGoUnwritten = true
+	}
+}
+
 // WriteHeld records that the store has no space for an entry with MayGoUnwritten. Clients then get
 // it if durable entries would otherwise wait behind it, because consuming those frees space.
 func (q *Queue) WriteHeld(e *Entry) {

@@ -90,6 +90,10 @@ func Broker(c *config.Broker, capacity DiskCapacity, id message.BrokerID,
 		TakeoverByAnyUser:   c.TakeoverByAnyUser,
 		UserLimits:          c.UserLimits,
 
+		StoresQueuesFirst: c.Persistence.StoresQueuesFirst,
+		StoresTopicsFirst: c.Persistence.StoresTopicsFirst,
+		StopGracePeriod:   c.StopGracePeriod,
+
 		LastRun:                c.LastRun,
 		RoamingClients:         c.RoamingClients,
 		FollowDurable:          c.FollowDurable,
