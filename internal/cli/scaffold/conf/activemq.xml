@@ -21,9 +21,12 @@
     Every broker in a network needs its own brokerName.
     activemq.data is the directory "data" beside "conf", unless ACTIVEMQ_DATA is set.
     The scheduler delivers delayed and repeated messages when they are due.
+    A stop waits up to 20 s for consumers to finish the messages that they have received.
+    ActiveMQ skips that attribute because of its prefix.
   -->
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"
-          dataDirectory="${activemq.data}" schedulerSupport="true">
+          dataDirectory="${activemq.data}" schedulerSupport="true"
+          xmlns:hopwire="urn:hopwire" hopwire:stopGracePeriod="20000">
 
     <destinationPolicy>
       <policyMap>

@@ -13,9 +13,10 @@
   <!--
     All members have the same brokerName.
     activemq.data is the directory "data" beside "conf", unless ACTIVEMQ_DATA is set.
+    A stop waits up to 20 s for consumers to finish the messages that they have received.
   -->
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"
-          dataDirectory="${activemq.data}" schedulerSupport="true">
+          dataDirectory="${activemq.data}" schedulerSupport="true" stopGracePeriod="20000">
 
     <!--
       These members share one machine, for a trial. Given the option hosts, "hopwire init" writes

@@ -19,11 +19,12 @@
 
   <!--
     activemq.data is the directory "data" beside "conf"; in the packages, /var/lib/hopwire/data.
+    A stop waits up to 20 s for consumers to finish the messages that they have received.
     Only the users in peerGroups may connect as a bridge.
   -->
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="${host.brokerName}"
           dataDirectory="${activemq.data}" schedulerSupport="true"
-          peerGroups="bridges"@ATTRIBUTES@>
+          stopGracePeriod="20000" peerGroups="bridges"@ATTRIBUTES@>
 
     <destinationPolicy>
       <policyMap>
