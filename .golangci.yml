@@ -212,7 +212,7 @@ linters:
             hopwire/internal/base/plural, hopwire/internal/base/rungroup, hopwire/internal/bridge,
             hopwire/internal/base/terminal, hopwire/internal/broker, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/domain/policy,
-            hopwire/internal/front/amqp/codec,
+            hopwire/internal/front/amqp/codec, hopwire/internal/config/spring,
             hopwire/internal/manage, hopwire/internal/netio/address, hopwire/openwire/primitive]
         jetty:
           <<: *layer

@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/setup/configcheck"
 )
 
@@ -124,14 +125,31 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 		if abs, err := filepath.Abs(arg); err == nil && abs == path {
 			path = arg
 		}
-		file, err := readInTime(ctx, path,
-			func() (*configcheck.File, error) { return configcheck.Read(path, o), nil })
+		file, err := readInTime(ctx, path, func() (*configcheck.File, error) {
+			file := configcheck.Read(path, o)
+			checkHTTPPeers(file)
+			return file, nil
+		})
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, file)
 	}
 	return files, nil
+}
+
+// checkHTTPPeers adds a risk if the file of peers beside a configuration has a mistake.
+func checkHTTPPeers(f *configcheck.File) {
+	if f.Config == nil || config.IsBrokerURI(f.Path) {
+		return
+	}
+	path := filepath.Join(filepath.Dir(f.Path), allbrokers.FileName)
+	if err := allbrokers.CheckFile(path); err != nil {
+		f.Findings = append(f.Findings, configcheck.Finding{Level: configcheck.Risk,
+			Rule: configcheck.HTTPPeers, Pos: f.Config.Broker().Pos, Text: err.Error(),
+			Consequence: "no address counts as listed, so --all-brokers reaches no other broker",
+			Fix:         "correct " + allbrokers.FileName, StrictOnly: true})
+	}
 }
 
 // strictHelp is the help of --strict, which is too long for a field's tag.

@@ -79,6 +79,22 @@ func TestCheckListsErrorsAndMissingFeaturesInOneRun(t *testing.T) {
 		`m.xml:7: not served: `+rest+`.*\nrefused\n\z`, "check", file)
 }
 
+func TestANewReportFailsOnlyTheStrictChecklist(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]struct{ adapter, peers string }{
+		`not served: archiveDataLogs`: {adapter: `archiveDataLogs="true"`},
+		`risk: \S*http-peers.txt:1: `: {peers: "mq4:8161\n"},
+	} {
+		file := simFile(t, "m.xml", `<broker><persistenceAdapter><kahaDB directory="`+t.TempDir()+`" `+
+			c.adapter+`/></persistenceAdapter>`+loopbackListener+`</broker>`)
+		peers := filepath.Join(filepath.Dir(file), "http-peers.txt")
+		must.OK(t, os.WriteFile(peers, []byte(c.peers), 0o600))
+		expect(t, exitDone, want+`.*\nserved\n\z`, "check", file)
+		expect(t, exitFailed, `FAILED +the files are served`, "check", "--production", "--strict", file)
+		expect(t, exitFailed, `ok +the files are served`, "check", "--production", file)
+	}
+}
+
 func TestCheckShowsHarmlessSettingsOnlyWithAll(t *testing.T) {
 	t.Parallel()
 	file := simFile(t, "m.xml", `<broker persistent="false">`+loopbackListener+`<shutdownHooks>

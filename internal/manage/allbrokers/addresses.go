@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/config/spring"
 	"hopwire/internal/manage/operate"
 )
 
@@ -99,7 +100,11 @@ func readList(path string) (list addressList, err error) {
 		return nil, fmt.Errorf("%s is larger than 1 MiB; cover many hosts with one line, as in"+
 			" https://*.example.com:8161", path)
 	}
-	text := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(string(data))
+	text, err := spring.Text(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	text = strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(text)
 	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		if line = strings.TrimSpace(line); line == "" {

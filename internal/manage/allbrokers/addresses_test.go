@@ -75,3 +75,11 @@ func TestAMistakeInTheFileIsNamedWithoutItsText(t *testing.T) {
 		t.Error("a directory is taken for an empty file")
 	}
 }
+
+func TestAFileInUTF16IsRead(t *testing.T) {
+	text := "\xff\xfe" + strings.Join(strings.Split("https://mq2:8161\r\n", ""), "\x00") + "\x00"
+	list := must.Get(listOf(t, text))(t)
+	if len(list) != 1 || list[0].String() != "https://mq2:8161" {
+		t.Errorf("got %v, want https://mq2:8161", list)
+	}
+}
