@@ -1,6 +1,7 @@
 package export
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -31,6 +32,9 @@ func (e *editedLine) copyScalars() error {
 	if x.PropertyTypes == nil {
 		x.PropertyTypes = map[string]string{}
 	}
+	if err := e.sortOutHeaders(); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
 		text, _, err := scalarOf(e.Headers[name])
 		if err != nil {
@@ -47,6 +51,30 @@ func (e *editedLine) copyScalars() error {
 		if x.PropertyTypes[name] == "" {
 			x.PropertyTypes[name] = javaType
 		}
+	}
+	return nil
+}
+
+// sortOutHeaders corrects the case of the headers' names, and makes a property of each entry that
+// is no JMS header. Spring, Camel and STOMP call every property a header.
+func (e *editedLine) sortOutHeaders() error {
+	known := allHeaders(&client.Message{}, nil)
+	if e.Properties == nil {
+		e.Properties = map[string]json.RawMessage{}
+	}
+	for _, written := range slices.Sorted(maps.Keys(e.Headers)) {
+		to, name := e.Properties, written
+		for _, h := range known {
+			if strings.EqualFold(h[0], written) {
+				to, name = e.Headers, h[0]
+			}
+		}
+		value := e.Headers[written]
+		delete(e.Headers, written)
+		if other, has := to[name]; has && !bytes.Equal(other, value) {
+			return fmt.Errorf(`%.80s has two different values; remove %.80s from "headers"`, name, written)
+		}
+		to[name] = value
 	}
 	return nil
 }

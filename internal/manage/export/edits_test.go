@@ -103,3 +103,21 @@ func TestABadFileIsRefusedWithItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestNoEntryOfTheHeadersIsDropped(t *testing.T) {
+	m := must.Get(Parse("file", []byte(`{"headers":{"JMSCorrelationId":"c1","customer":"ann","n":2,
+		"JMSMessageID":"ID:1"},"text":"1"}`)))(t)[0].Message
+	got := m.CorrelationID
+	for _, p := range must.Get(m.Properties())(t) {
+		got += fmt.Sprintf(" %s=%T:%[2]v", p.Key, p.Value)
+	}
+	if want := "c1 customer=string:ann n=int32:2"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for _, line := range []string{`{"headers":{"a":"1"},"properties":{"a":"2"}}`,
+		`{"headers":{"JMSType":"1","JMSTYPE":"2"}}`, `{"headers":{"JMSType":"1","jmstype":"2"}}`} {
+		if _, err := Parse("file", []byte(line)); !strings.Contains(fmt.Sprint(err), "two different") {
+			t.Errorf("%s: %v, want an error about two values", line, err)
+		}
+	}
+}
