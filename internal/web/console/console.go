@@ -46,7 +46,7 @@ type file struct {
 // site maps URL paths to files.
 type site map[string]*file
 
-// New returns the handler of the console at /. It redirects ActiveMQ's /admin/ there.
+// New returns the handler of the console at /. It redirects the pages of ActiveMQ's /admin/ there.
 func New() http.Handler {
 	s := site{}
 	err := fs.WalkDir(dist, "dist", func(name string, d fs.DirEntry, err error) error {
@@ -88,6 +88,10 @@ func load(name string) (*file, error) {
 func (s site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f := s[r.URL.Path]
 	switch {
+	case strings.HasPrefix(r.URL.Path, "/admin/") && strings.HasSuffix(r.URL.Path, ".action"):
+		// After a redirect, a script would take the console's status 200 for success.
+		http.Error(w, "the actions of ActiveMQ's console are not served; use /api/jolokia, or a"+
+			" command such as hopwire purge", http.StatusGone)
 	case f == nil && !strings.HasPrefix(r.URL.Path+"/", "/admin/"):
 		http.Error(w, "no such path; the console is at /", http.StatusNotFound)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:

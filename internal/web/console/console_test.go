@@ -85,7 +85,8 @@ func TestActiveMQsAddressesLeadToTheConsoleBehindAPrefix(t *testing.T) {
 func TestOtherRequestsAreRefused(t *testing.T) {
 	h := New()
 	for request, want := range map[string]int{"GET /assets/": 404, "GET /administrator": 404,
-		"GET /../console.go": 404, "POST /": 405, "POST /admin/purgeDestination.action": 405} {
+		"GET /../console.go": 404, "POST /": 405, "POST /admin/purgeDestination.action": 410,
+		"GET /admin/purgeDestination.action?JMSDestination=orders": 410} {
 		method, path, _ := strings.Cut(request, " ")
 		if got := ask(h, method, path).Code; got != want {
 			t.Errorf("%s: status %d, want %d", request, got, want)
