@@ -14,6 +14,8 @@ RUN export CGO_ENABLED=0 GOOS=linux GOARCH=$TARGETARCH GOARM=7 && \
 FROM scratch
 COPY --from=build /image /
 LABEL org.opencontainers.image.title=Hopwire
+# Spring Boot's Docker Compose support takes the image for ActiveMQ's by this label.
+LABEL org.springframework.boot.service-connection=apache/activemq-classic
 ENV PATH=/usr/local/bin
 ENV ACTIVEMQ_HOME=/opt/apache-activemq
 ENV ACTIVEMQ_CONF=/opt/apache-activemq/conf
