@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/web/classic"
 	"hopwire/internal/web/console"
 	"hopwire/internal/web/jolokia"
+	"hopwire/internal/web/mbean"
 	"hopwire/internal/web/metrics"
 )
 
@@ -97,7 +98,7 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		{metrics.Path, sync.OnceValue(func() http.Handler { return metrics.New(subject) }),
 			make(slots, maxScrapes)},
 		{jolokia.Prefix, sync.OnceValue(func() http.Handler {
-			return jolokia.New(subject, jolokia.Options{Log: o.Log})
+			return jolokia.New(mbean.NewServer(subject, mbean.Options{Log: o.Log}))
 		}), make(slots, maxJolokia)},
 		{classic.XMLPrefix, activeMQ, nil},
 		{classic.MessagePrefix, activeMQ, make(slots, maxStreams)},

@@ -4,28 +4,30 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/domain/message"
+	"hopwire/internal/web/mbean"
 )
 
 // The versions of Jolokia whose responses this package is compared with.
 const (
-	agentVersion    = "2.6.0"
+	agentVersion    = mbean.JolokiaVersion
 	protocolVersion = "8.2"
 )
 
+// view runs the Jolokia requests of one HTTP request.
+type view struct{ *mbean.View }
+
 // run executes a request and returns the value of its response.
-func (v *view) run(r *request) (value any, err error) {
-	v.err = nil
+func (v view) run(r *request) (value any, err error) {
 	path := splitPath(strings.TrimPrefix(r.Path, "/"))
 	switch {
-	case !v.spend(0):
-		return nil, v.err
+	case !v.Spend(0):
+		return nil, v.FirstError(nil)
 	case r.proxied:
-		return nil, forbidden("a request with a target is refused: the broker never connects to an" +
-			" address that a request names; send the request to that server")
+		return nil, mbean.Forbidden("a request with a target is refused: the broker never connects" +
+			" to an address that a request names; send the request to that server")
 	case r.Type == "list":
 		value, err = v.list(path, &r.options)
-		return value, v.firstError(err)
+		return value, v.FirstError(err)
 	case r.Type == "read":
 		value, err = v.read(r)
 	case r.Type == "write":
@@ -33,15 +35,19 @@ func (v *view) run(r *request) (value any, err error) {
 	case r.Type == "exec":
 		value, err = v.exec(r)
 	case r.Type == "search":
-		value = listOf(v.find(r.name), func(b bean) string { return b.name.format(r.options.canonical) })
+		names := []any{}
+		for _, b := range v.Find(r.name) {
+			names = append(names, b.Name.Format(r.options.canonical))
+		}
+		value = names
 	default:
-		value = versionOf(v.identity().version)
+		value = versionOf(v.Version())
 	}
-	value, found := extract(value, path)
+	value, found := extract(mbean.Plain(value), path)
 	if !found {
 		value = nil
 	}
-	return r.options.truncate(value, 0), v.firstError(err)
+	return r.options.truncate(value, 0), v.FirstError(err)
 }
 
 // versionOf names the product twice: Jolokia 1 has it in info, and Jolokia 2 in details.
@@ -52,44 +58,20 @@ func versionOf(hopwire string) object {
 			"server_vendor": "Hopwire", "server_version": hopwire}}
 }
 
-// firstError prefers the failure of a query, of which err is only a consequence.
-func (v *view) firstError(err error) error {
-	if v.err != nil {
-		return v.err
-	}
-	return err
-}
-
-// spend counts work against MaxValues, and reports whether the request may go on.
-func (v *view) spend(values int) bool {
-	if v.spent += values; v.spent > MaxValues && v.err == nil {
-		v.err = message.Errorf(message.Limit, "an HTTP request may read at most %d values; name the"+
-			" attributes, narrow the pattern or split the bulk request", MaxValues)
-	}
-	return v.err == nil
-}
-
-func (v *view) findOne(name objectName) (bean, error) {
-	if beans := v.find(name); len(beans) > 0 {
-		return beans[0], nil
-	}
-	return bean{}, noBean("%s", name)
-}
-
-func (v *view) read(r *request) (any, error) {
-	if r.name.isPattern() {
+func (v view) read(r *request) (any, error) {
+	if r.name.IsPattern() {
 		return v.readPattern(r)
 	}
-	b, err := v.findOne(r.name)
+	b, err := v.FindOne(r.name)
 	if err != nil {
 		return nil, err
 	}
-	values := v.values(b, r.attributes)
+	values := v.Values(b, r.attributes)
 	for _, name := range r.attributes {
-		switch _, err := b.class.attribute(name); {
-		case err == nil, r.several && slices.Contains(b.class.omitted, name):
+		switch _, err := b.Class.Attribute(name); {
+		case err == nil, r.several && slices.Contains(b.Class.Omitted, name):
 		case r.several && r.options.ignoreErrors:
-			values[name] = failureOf(err).fields()
+			values[name] = fieldsOf(err)
 		default:
 			return nil, err
 		}
@@ -101,115 +83,104 @@ func (v *view) read(r *request) (any, error) {
 }
 
 // readPattern leaves out the MBeans that have none of the attributes.
-func (v *view) readPattern(r *request) (any, error) {
-	beans := v.find(r.name)
+func (v view) readPattern(r *request) (any, error) {
+	beans := v.Find(r.name)
 	if len(beans) == 0 {
-		return nil, noBean("No MBean with pattern %s found for READ request", r.name)
+		return nil, mbean.NoBean("No MBean with pattern %s found for READ request", r.name)
 	}
 	out := make(object, len(beans))
 	for _, b := range beans {
-		if values := v.values(b, r.attributes); len(values) > 0 {
-			out[b.name.format(r.options.canonical)] = values
+		if values := v.Values(b, r.attributes); len(values) > 0 {
+			out[b.Name.Format(r.options.canonical)] = values
 		}
 	}
 	if len(out) == 0 {
-		return nil, noAttribute("No attribute found for any MBean matching %s pattern", r.name)
+		return nil, mbean.NoAttribute("No attribute found for any MBean matching %s pattern", r.name)
 	}
 	return out, nil
 }
 
-// values reads those of the named attributes that a bean has, or all if none is named.
-func (v *view) values(b bean, names []string) object {
-	values := object{}
-	for i := range b.class.attributes {
-		a := &b.class.attributes[i]
-		if (len(names) == 0 || slices.Contains(names, a.name)) && v.spend(1) {
-			values[a.name] = a.get(b.state)
-			if list, ok := values[a.name].([]any); ok {
-				v.spend(len(list))
-			}
-		}
-	}
-	return values
-}
-
 // write returns the attribute's old value.
-func (v *view) write(r *request) (any, error) {
-	b, err := v.findOne(r.name)
+func (v view) write(r *request) (any, error) {
+	b, err := v.FindOne(r.name)
 	if err != nil {
 		return nil, err
 	}
-	a, err := b.class.attribute(r.attributes[0])
-	if err != nil {
-		return nil, err
-	}
-	if a.set == nil {
-		return nil, noAttribute("Can't write attribute: %s (Hopwire can only set the limits of memory"+
-			" and stores; other settings belong in activemq.xml)", a.name)
-	}
-	value, err := parameter{a.name, a.javaType}.convert(r.Value)
-	if err != nil {
-		return nil, err
-	}
-	old := a.get(b.state)
-	defer v.forget()
-	return old, a.set(b.state, value.(int64))
+	return v.Set(b, r.attributes[0], r.Value)
 }
 
-func (v *view) exec(r *request) (any, error) {
-	b, err := v.findOne(r.name)
+func (v view) exec(r *request) (any, error) {
+	b, err := v.FindOne(r.name)
 	if err != nil {
 		return nil, err
 	}
-	o, err := b.class.operation(r.Operation, len(r.Arguments))
-	if err != nil {
-		return nil, err
-	}
-	a := arguments{}
-	for i, p := range o.parameters {
-		if a[p.name], err = p.convert(r.Arguments[i]); err != nil {
-			return nil, err
-		}
-	}
-	defer v.forget()
-	return o.run(b.state, a)
+	return v.Invoke(b, r.Operation, r.Arguments)
 }
 
 // list describes MBeans in a tree of domain, key list and class. As in Jolokia, the levels below a
 // maxDepth of 1 or 2 are replaced by the number 1.
-func (v *view) list(path []string, o *options) (any, error) {
-	pattern, err := parseName(strings.Join(slices.Concat(path[:min(2, len(path))],
+func (v view) list(path []string, o *options) (any, error) {
+	pattern, err := mbean.ParseName(strings.Join(slices.Concat(path[:min(2, len(path))],
 		[]string{"*", "*"})[:2], ":"))
 	if err != nil {
 		return nil, err
 	}
-	tree, descriptions := object{}, map[*class]object{}
-	for _, b := range v.find(pattern) {
-		domain, _ := tree[b.name.domain].(object)
+	tree, descriptions := object{}, map[*mbean.Class]object{}
+	for _, b := range v.Find(pattern) {
+		domain, _ := tree[b.Name.Domain()].(object)
 		if domain == nil {
 			domain = object{}
-			tree[b.name.domain] = domain
+			tree[b.Name.Domain()] = domain
 		}
-		switch c := b.class; {
+		switch c := b.Class; {
 		case o.maxDepth == 1 && len(path) < 2:
-			tree[b.name.domain] = 1
+			tree[b.Name.Domain()] = 1
 		case o.maxDepth == 2 && len(path) < 2:
-			domain[b.name.keyList(o.canonical)] = 1
-		case len(path) >= 2 && !pattern.isPattern():
-			value, _ := extract(c.describe(), path[2:])
+			domain[b.Name.KeyList(o.canonical)] = 1
+		case len(path) >= 2 && !pattern.IsPattern():
+			value, _ := extract(describe(c), path[2:])
 			return value, nil
-		case v.spend(len(c.attributes) + len(c.operations)):
+		case v.Spend(len(c.Attributes) + len(c.Operations)):
 			if descriptions[c] == nil {
-				descriptions[c] = c.describe()
+				descriptions[c] = describe(c)
 			}
-			domain[b.name.keyList(o.canonical)] = descriptions[c]
+			domain[b.Name.KeyList(o.canonical)] = descriptions[c]
 		}
 	}
 	switch {
-	case !pattern.isPattern():
-		return nil, noBean("%s", pattern)
+	case !pattern.IsPattern():
+		return nil, mbean.NoBean("%s", pattern)
 	case len(path) == 1 && tree[path[0]] != nil:
 		return tree[path[0]], nil
 	}
 	return tree, nil
+}
+
+// describe returns a class as a list request shows it.
+func describe(c *mbean.Class) object {
+	attributes, operations := object{}, object{}
+	for _, a := range c.Attributes {
+		attributes[a.Name] = object{"type": a.JavaType, "desc": a.Name, "r": true,
+			"w": a.Writable(), "rw": a.Writable()}
+	}
+	for _, o := range c.Operations {
+		args := []any{}
+		for _, p := range o.Parameters {
+			args = append(args, object{"name": p.Name, "type": p.JavaType, "desc": p.Name})
+		}
+		one := object{"ret": o.Returns, "desc": o.Name, "args": args}
+		switch earlier := operations[o.Name].(type) {
+		case nil:
+			operations[o.Name] = one
+		case []any:
+			operations[o.Name] = append(earlier, one)
+		default:
+			operations[o.Name] = []any{earlier, one}
+		}
+	}
+	description := object{"class": c.Name, "desc": c.Description, "attr": attributes}
+	if len(operations) > 0 {
+		description["op"] = operations
+	}
+	return description
 }

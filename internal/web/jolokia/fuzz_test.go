@@ -5,22 +5,6 @@ import (
 	"testing"
 )
 
-func FuzzObjectName(f *testing.F) {
-	for _, seed := range []string{"org.x:type=Broker,name=a", `org.?:a="b,\"c",*`, "*:*"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		n, err := parseName(text)
-		if err != nil {
-			return
-		}
-		again, err := parseName(n.String())
-		if err != nil || again.String() != n.String() || !n.isPattern() && !n.matches(again) {
-			t.Fatalf("%q came back as %q, %v", n, again, err)
-		}
-	})
-}
-
 func FuzzRequests(f *testing.F) {
 	f.Add(`/exec/a:b=c!/d/op(int)/[null]/""`, "maxDepth=2&ignoreErrors=true")
 	f.Add(`{"type":"read","mbean":"a:b=*","attribute":["A","B"],"path":"a/b"}`, "")

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"hopwire/internal/web/mbean"
 )
 
 // request is one Jolokia request. Its JSON is the "request" of the response.
@@ -20,7 +22,7 @@ type request struct {
 	Arguments []any  `json:"arguments,omitempty"`
 	Path      string `json:"path,omitempty"`
 
-	name       objectName
+	name       mbean.ObjectName
 	attributes []string // none means all
 	several    bool     // the value has a key for each attribute
 	proxied    bool     // it names another server
@@ -50,7 +52,7 @@ func parseOptions(query url.Values, config object) (o options, err error) {
 	number := func(name string) int {
 		n, bad := strconv.Atoi(get(name, "0"))
 		if bad != nil || n < 0 {
-			err = badRequest("%s must be a number from 0", name)
+			err = mbean.BadRequest("%s must be a number from 0", name)
 		}
 		return n
 	}
@@ -147,7 +149,7 @@ func parsePost(body []byte, query url.Values) (requests []*request, bulk bool, e
 		}
 	}
 	if len(texts) > MaxBulk {
-		return nil, bulk, badRequest("a bulk request may have at most %d requests", MaxBulk)
+		return nil, bulk, mbean.BadRequest("a bulk request may have at most %d requests", MaxBulk)
 	}
 	for _, text := range texts {
 		var posted struct {
@@ -172,12 +174,12 @@ func invalidJSON(err error) error {
 	wrongType, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
 	case !ok:
-		return badRequest("the body is not valid JSON: %v", err)
+		return mbean.BadRequest("the body is not valid JSON: %v", err)
 	case wrongType.Field == "":
-		return badRequest("a request must be a JSON object, not a JSON %s", wrongType.Value)
+		return mbean.BadRequest("a request must be a JSON object, not a JSON %s", wrongType.Value)
 	}
-	return badRequest("%s must not be a JSON %s", strings.TrimPrefix(wrongType.Field, "request."),
-		wrongType.Value)
+	return mbean.BadRequest("%s must not be a JSON %s",
+		strings.TrimPrefix(wrongType.Field, "request."), wrongType.Value)
 }
 
 // decodeJSON keeps numbers as they were written, so that a long loses no digits.
@@ -197,13 +199,13 @@ func (r *request) complete(query url.Values, config object) (err error) {
 		return nil
 	case "read", "write", "exec", "search":
 	default:
-		return badRequest("%.40q is not a type of request; write read, write, exec, search, list or"+
-			" version", r.Type)
+		return mbean.BadRequest("%.40q is not a type of request; write read, write, exec, search,"+
+			" list or version", r.Type)
 	}
 	if r.MBean == "" {
-		return badRequest("a %s request needs an mbean", r.Type)
+		return mbean.BadRequest("a %s request needs an mbean", r.Type)
 	}
-	if r.name, err = parseName(r.MBean); err != nil {
+	if r.name, err = mbean.ParseName(r.MBean); err != nil {
 		return err
 	}
 	if err := r.parseAttributes(); err != nil {
@@ -211,11 +213,11 @@ func (r *request) complete(query url.Values, config object) (err error) {
 	}
 	switch {
 	case r.Type == "write" && r.several:
-		return badRequest("a write request needs one attribute")
+		return mbean.BadRequest("a write request needs one attribute")
 	case r.Type == "exec" && r.Operation == "":
-		return badRequest("an exec request needs an operation")
-	case (r.Type == "write" || r.Type == "exec") && r.name.isPattern():
-		return badRequest("%s is a pattern; a request of type %s needs one MBean", r.name, r.Type)
+		return mbean.BadRequest("an exec request needs an operation")
+	case (r.Type == "write" || r.Type == "exec") && r.name.IsPattern():
+		return mbean.BadRequest("%s is a pattern; a request of type %s needs one MBean", r.name, r.Type)
 	}
 	return nil
 }
@@ -233,15 +235,15 @@ func (r *request) parseAttributes() error {
 		for _, element := range attribute {
 			name, ok := element.(string)
 			if !ok {
-				return badRequest("the list of attributes may only have names")
+				return mbean.BadRequest("the list of attributes may only have names")
 			}
 			r.attributes = append(r.attributes, name)
 		}
 	default:
-		return badRequest("the attribute must be a name or a list of names")
+		return mbean.BadRequest("the attribute must be a name or a list of names")
 	}
 	if len(r.attributes) > maxAttributes {
-		return badRequest("a request may name at most %d attributes", maxAttributes)
+		return mbean.BadRequest("a request may name at most %d attributes", maxAttributes)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-func healthBeans(v *view, _ objectName) []bean {
-	return []bean{{v.name("service", "Health"), healthClass, v}}
+func healthBeans(v *View, _ ObjectName) []Bean {
+	return []Bean{{v.name("service", "Health"), healthClass, v}}
 }
 
 // finding is a row of ActiveMQ's health list.
@@ -29,7 +29,7 @@ const nearlyFull = 90
 
 // findings has ActiveMQ's warnings and Hopwire's own problems. A bridge that is down is left out,
 // because ActiveMQ stays "Good" then, and load balancers that ask this MBean rely on it.
-func findings(v *view) (list []finding) {
+func findings(v *View) (list []finding) {
 	for _, d := range v.query(operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue},
 		Filter: operate.NoConsumer}) {
 		if d.Producers > 0 {
@@ -56,7 +56,7 @@ func findings(v *view) (list []finding) {
 	return list
 }
 
-func healthStatus(v *view) string {
+func healthStatus(v *View) string {
 	var text strings.Builder
 	for _, f := range findings(v) {
 		fmt.Fprintf(&text, "%s: %s %s from %s , ", f.id, f.level, f.message, f.resource)
@@ -67,46 +67,45 @@ func healthStatus(v *view) string {
 	return "Getting Worried {" + text.String() + " }"
 }
 
-// healthTable nests the findings by their four columns, as Jolokia shows a table.
-func healthTable(v *view, _ arguments) (table, error) {
-	root := object{}
+const healthStatusClass = jmxPackage + "HealthStatus"
+
+func healthTable(v *View, _ arguments) (Table, error) {
+	t := Table{Type: "HealthStatus", Columns: &Composite{healthStatusClass, finding{}.fields()},
+		Index: []string{"healthId", "level", "message", "resource"}}
 	for _, f := range findings(v) {
-		level := root
-		for _, k := range []string{f.id, f.level, f.message} {
-			next, _ := level[k].(object)
-			if next == nil {
-				next = object{}
-				level[k] = next
-			}
-			level = next
-		}
-		level[f.resource] = f.fields()
+		t.Rows = append(t.Rows, f.fields())
 	}
-	return root, nil
+	return t, nil
 }
 
-var healthClass = &class{name: jmxPackage + "HealthView", description: "The broker's health",
-	attributes: []attribute{attr("CurrentStatus", healthStatus)},
-	operations: slices.Concat(
+func healthList(v *View, _ arguments) (list HealthList, _ error) {
+	for _, f := range findings(v) {
+		list = append(list, &Composite{healthStatusClass, f.fields()})
+	}
+	return list, nil
+}
+
+var healthClass = &Class{Name: jmxPackage + "HealthView", Description: "The broker's health",
+	Attributes: []Attribute{attr("CurrentStatus", healthStatus)},
+	Operations: slices.Concat(
 		op(healthTable, "health()"),
-		op(func(v *view, _ arguments) ([]any, error) { return listOf(findings(v), finding.fields), nil },
-			"healthList()"),
-		op(func(v *view, _ arguments) (string, error) { return healthStatus(v), nil }, "healthStatus()"),
+		op(healthList, "healthList()"),
+		op(func(v *View, _ arguments) (string, error) { return healthStatus(v), nil }, "healthStatus()"),
 	),
 }
 
-func schedulerBeans(v *view, _ objectName) []bean {
+func schedulerBeans(v *View, _ ObjectName) []Bean {
 	if !v.settings().Scheduler {
 		return nil
 	}
-	return []bean{{v.name("service", "JobScheduler", "name", "JMS"), schedulerClass, v}}
+	return []Bean{{v.name("service", "JobScheduler", "name", "JMS"), schedulerClass, v}}
 }
 
 // jobZone returns the scheduler's time zone, in which the times of jobs are written and read.
-func (v *view) jobZone() *time.Location { return cmp.Or(v.settings().SchedulerZone, time.Local) }
+func (v *View) jobZone() *time.Location { return cmp.Or(v.settings().SchedulerZone, time.Local) }
 
 // jobTime formats a time as ActiveMQ's scheduler does.
-func (v *view) jobTime(ms int64) string {
+func (v *View) jobTime(ms int64) string {
 	return time.UnixMilli(ms).In(v.jobZone()).Format(time.DateTime)
 }
 
@@ -123,30 +122,35 @@ func timeRange(a arguments, zone *time.Location) (fromMs, toMs int64, err error)
 	from, err1 := time.ParseInLocation(time.DateTime, a.text("start"), zone)
 	to, err2 := time.ParseInLocation(time.DateTime, finish, zone)
 	if err1 != nil || err2 != nil {
-		return 0, 0, badRequest("write a time as yyyy-MM-dd HH:mm:ss")
+		return 0, 0, BadRequest("write a time as yyyy-MM-dd HH:mm:ss")
 	}
 	return from.UnixMilli(), to.Add(time.Second).UnixMilli() - 1, nil
 }
 
-func jobTable(v *view, fromMs, toMs int64) table {
+func (v *View) jobRow(j operate.Job) object {
 	number := func(text string) int64 {
 		n, _ := strconv.ParseInt(text, 10, 64) // 0 if the message lacks the property
 		return n
 	}
-	out := table{}
+	repeat := number(j.Repeat)
+	if repeat > 0 {
+		repeat = max(0, repeat-j.Fired)
+	}
+	return object{"jobId": j.ID, "next": v.jobTime(j.DueMs), "start": v.jobTime(j.ArrivedMs),
+		"cronEntry": j.Cron, "delay": number(j.Delay), "period": number(j.Period),
+		"repeat": int(repeat), "destinationName": parseDestination(j.Destination).Name}
+}
+
+func jobTable(v *View, fromMs, toMs int64) Table {
+	out := Table{Type: "Scheduled Jobs", Index: []string{"jobId"},
+		Columns: &Composite{"org.apache.activemq.broker.scheduler.Job", v.jobRow(operate.Job{})}}
 	for _, j := range v.jobs() {
 		if j.DueMs < fromMs || j.DueMs > toMs {
 			continue
 		}
-		repeat := number(j.Repeat)
-		if repeat > 0 {
-			repeat = max(0, repeat-j.Fired)
-		}
-		row := object{"jobId": j.ID, "next": v.jobTime(j.DueMs), "start": v.jobTime(j.ArrivedMs),
-			"cronEntry": j.Cron, "delay": number(j.Delay), "period": number(j.Period), "repeat": repeat,
-			"destinationName": parseDestination(j.Destination).Name}
-		out[j.ID] = row
-		if !v.spend(len(row)) {
+		row := v.jobRow(j)
+		out.Rows = append(out.Rows, row)
+		if !v.Spend(len(row)) {
 			break
 		}
 	}
@@ -154,7 +158,7 @@ func jobTable(v *view, fromMs, toMs int64) table {
 }
 
 // nextDue returns when the next job is due, or -1 as ActiveMQ does if there is none.
-func nextDue(v *view) int64 {
+func nextDue(v *View) int64 {
 	next := int64(-1)
 	for _, j := range v.jobs() {
 		if next < 0 || j.DueMs < next {
@@ -166,7 +170,7 @@ func nextDue(v *view) int64 {
 
 // findJob returns the job with that id, or the zero value. It also accepts the id of the job's
 // message, because in ActiveMQ the two are the same.
-func findJob(v *view, id string) operate.Job {
+func findJob(v *View, id string) operate.Job {
 	for _, j := range v.jobs() {
 		if j.ID == id || j.MessageID == id {
 			return j
@@ -175,13 +179,13 @@ func findJob(v *view, id string) operate.Job {
 	return operate.Job{}
 }
 
-func nextJobs(v *view) table { return jobTable(v, 0, nextDue(v)) }
+func nextJobs(v *View) Table { return jobTable(v, 0, nextDue(v)) }
 
-var schedulerClass = &class{name: jmxPackage + "JobSchedulerView",
-	description: "The scheduled messages",
-	attributes: []attribute{
-		attr("ScheduledMessageCount", func(v *view) int { return int(v.counts().Scheduled) }),
-		attr("DelayedMessageCount", func(v *view) (n int) {
+var schedulerClass = &Class{Name: jmxPackage + "JobSchedulerView",
+	Description: "The scheduled messages",
+	Attributes: []Attribute{
+		attr("ScheduledMessageCount", func(v *View) int { return int(v.counts().Scheduled) }),
+		attr("DelayedMessageCount", func(v *View) (n int) {
 			for _, j := range v.jobs() {
 				if j.Redelivery || j.Delay != "" && j.Delay != "0" {
 					n++
@@ -189,29 +193,29 @@ var schedulerClass = &class{name: jmxPackage + "JobSchedulerView",
 			}
 			return n
 		}),
-		attr("AllJobs", func(v *view) table { return jobTable(v, 0, math.MaxInt64) }),
+		attr("AllJobs", func(v *View) Table { return jobTable(v, 0, math.MaxInt64) }),
 		attr("NextScheduleJobs", nextJobs),
-		attr("NextScheduleTime", func(v *view) string { return v.jobTime(nextDue(v)) }),
+		attr("NextScheduleTime", func(v *View) string { return v.jobTime(nextDue(v)) }),
 	},
-	operations: slices.Concat(
-		op(func(v *view, a arguments) (table, error) {
+	Operations: slices.Concat(
+		op(func(v *View, a arguments) (Table, error) {
 			from, to, err := timeRange(a, v.jobZone())
 			return jobTable(v, from, to), err
 		}, "getAllJobs(includeDestinationName boolean)", "getAllJobs(start, finish)",
 			"getAllJobs(start, finish, includeDestinationName boolean)"),
-		op(func(v *view, _ arguments) (table, error) { return nextJobs(v), nil },
+		op(func(v *View, _ arguments) (Table, error) { return nextJobs(v), nil },
 			"getNextScheduleJobs(includeDestinationName boolean)"),
-		op(func(v *view, a arguments) (int, error) {
+		op(func(v *View, a arguments) (int, error) {
 			return int(findJob(v, a.text("jobId")).Fired), nil
 		}, "getExecutionCount(jobId)"),
-		action(func(v *view, a arguments) error {
+		action(func(v *View, a arguments) error {
 			err := v.ops.RemoveJob(v.ctx, a.text("jobId"))
 			if message.KindOf(err) == message.NotFound {
 				err = v.ops.RemoveJob(v.ctx, findJob(v, a.text("jobId")).ID)
 			}
 			return ignoreNotFound(err)
 		}, "removeJob(jobId)"),
-		action(func(v *view, a arguments) error {
+		action(func(v *View, a arguments) error {
 			from, to, err := timeRange(a, v.jobZone())
 			if err == nil {
 				_, err = v.ops.RemoveJobs(v.ctx, from, to)
@@ -223,13 +227,13 @@ var schedulerClass = &class{name: jmxPackage + "JobSchedulerView",
 
 // transaction is the state of a prepared XA branch's MBean.
 type transaction struct {
-	v   *view
+	v   *View
 	xid string // XID:[FORMAT,globalId=HEX,branchId=HEX]
 }
 
-func transactionBeans(v *view, _ objectName) (beans []bean) {
+func transactionBeans(v *View, _ ObjectName) (beans []Bean) {
 	for _, t := range v.status().Transactions {
-		beans = append(beans, bean{v.name("transactionType", "RecoveredXaTransaction", "xid", t.ID),
+		beans = append(beans, Bean{v.name("transactionType", "RecoveredXaTransaction", "xid", t.ID),
 			transactionClass, transaction{v, t.ID}})
 	}
 	return beans
@@ -241,16 +245,16 @@ func decide(commit bool) func(transaction, arguments) error {
 	}
 }
 
-var transactionClass = &class{name: jmxPackage + "RecoveredXATransactionView",
-	description: "A prepared XA transaction",
-	attributes: []attribute{
+var transactionClass = &Class{Name: jmxPackage + "RecoveredXATransactionView",
+	Description: "A prepared XA transaction",
+	Attributes: []Attribute{
 		attr("FormatId", func(t transaction) int {
 			text, _, _ := strings.Cut(strings.TrimPrefix(t.xid, "XID:["), ",")
 			n, _ := strconv.Atoi(text) // the broker has written it
 			return n
 		}),
 	},
-	operations: slices.Concat(action(decide(true), "heuristicCommit()"),
+	Operations: slices.Concat(action(decide(true), "heuristicCommit()"),
 		action(decide(false), "heuristicRollback()")),
-	omitted: []string{"BranchQualifier", "GlobalTransactionId"},
+	Omitted: []string{"BranchQualifier", "GlobalTransactionId"},
 }

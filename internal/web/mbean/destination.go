@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"cmp"
@@ -13,18 +13,18 @@ import (
 
 // destination is the state of a queue's or topic's MBean.
 type destination struct {
-	v *view
+	v *View
 	*operate.Destination
 }
 
-func destinationBeans(v *view, pattern objectName) (beans []bean) {
+func destinationBeans(v *View, pattern ObjectName) (beans []Bean) {
 	typePattern, hasType := pattern.lookup("destinationType")
 	namePattern, hasName := pattern.lookup("destinationName")
 	if !hasName {
 		namePattern = "*"
 	}
 	for _, k := range kinds {
-		if hasType && !glob(typePattern, k.typeName) {
+		if hasType && !Glob(typePattern, k.typeName) {
 			continue
 		}
 		list := v.candidates(k.model, namePattern)
@@ -35,11 +35,11 @@ func destinationBeans(v *view, pattern objectName) (beans []bean) {
 	return beans
 }
 
-func (v *view) destinationBean(d *operate.Destination) bean {
+func (v *View) destinationBean(d *operate.Destination) Bean {
 	name := parseDestination(d.Name)
-	b := bean{v.destinationName(name), topicClass, destination{v, d}}
+	b := Bean{v.destinationName(name), topicClass, destination{v, d}}
 	if name.IsQueue() {
-		b.class = queueClass
+		b.Class = queueClass
 	}
 	return b
 }
@@ -47,7 +47,7 @@ func (v *view) destinationBean(d *operate.Destination) bean {
 // candidates returns at least the destinations of a kind whose escaped name matches the pattern.
 // One destination is looked up directly. A search is needed if an underscore in its name stands for
 // another character.
-func (v *view) candidates(kind operate.Kind, pattern string) []operate.Destination {
+func (v *View) candidates(kind operate.Kind, pattern string) []operate.Destination {
 	if name := unescaper.Replace(pattern); !hasWildcard(pattern) && !strings.Contains(name, "?") {
 		d, err := v.ops.Destination(v.ctx, string(kind)+"://"+name)
 		switch {
@@ -90,19 +90,23 @@ var omittedOfDestination = strings.Fields(`AdvancedMessageStatisticsEnabled
 	MaxUncommittedExceededCount MemoryUsagePortion Options SendDuplicateFromStoreToDLQ
 	SlowConsumerStrategy UseCache`)
 
-var topicClass = &class{name: jmxPackage + "TopicView", description: "A topic",
-	attributes: destinationAttributes, operations: sendOperations, omitted: omittedOfDestination}
+var destinationInterfaces = []string{jmxPackage + "DestinationViewMBean"}
 
-var queueClass = &class{name: jmxPackage + "QueueView", description: "A queue",
-	attributes: slices.Concat(destinationAttributes, []attribute{
+var topicClass = &Class{Name: jmxPackage + "TopicView", Description: "A topic",
+	Interfaces: destinationInterfaces,
+	Attributes: destinationAttributes, Operations: sendOperations, Omitted: omittedOfDestination}
+
+var queueClass = &Class{Name: jmxPackage + "QueueView", Description: "A queue",
+	Interfaces: destinationInterfaces,
+	Attributes: slices.Concat(destinationAttributes, []Attribute{
 		attr("Paused", func(d destination) bool { return d.Paused }),
 	}),
-	operations: slices.Concat(sendOperations, browseOperations, queueOperations),
-	omitted: slices.Concat(omittedOfDestination, strings.Fields(`CacheEnabled CursorFull
+	Operations: slices.Concat(sendOperations, browseOperations, queueOperations),
+	Omitted: slices.Concat(omittedOfDestination, strings.Fields(`CacheEnabled CursorFull
 		CursorMemoryUsage CursorPercentUsage MessageGroups MessageGroupType`)),
 }
 
-var destinationAttributes = []attribute{
+var destinationAttributes = []Attribute{
 	attr("Name", func(d destination) string { return d.PhysicalName }),
 	attr("QueueSize", func(d destination) int64 { return d.Size }),
 	attr("EnqueueCount", func(d destination) int64 { return d.Enqueued }),
@@ -142,7 +146,7 @@ var destinationAttributes = []attribute{
 	attr("PrioritizedMessages", func(d destination) bool { return d.Policy.Prioritized }),
 	attr("AlwaysRetroactive", func(d destination) bool { return d.Policy.AlwaysRetroactive }),
 	attr("MaxBrowsePageSize", browseLimit),
-	attr("Subscriptions", func(d destination) []objectName {
+	attr("Subscriptions", func(d destination) []ObjectName {
 		if d.Subscriptions == 0 {
 			return nil
 		}
@@ -152,20 +156,20 @@ var destinationAttributes = []attribute{
 
 // queryDestinations implements queryQueues and queryTopics, whose result is JSON in a string. It
 // has the attributes under the names of their Java properties, such as queueSize.
-func queryDestinations(v *view, kind operate.Kind, a arguments) (string, error) {
+func queryDestinations(v *View, kind operate.Kind, a arguments) (string, error) {
 	q := struct{ Name, Filter, SortColumn, SortOrder string }{SortColumn: "name"}
 	if err := json.Unmarshal([]byte(cmp.Or(a.text("filter"), "{}")), &q); err != nil {
-		return "", badRequest("the filter is not a JSON object of strings: %v", err)
+		return "", BadRequest("the filter is not a JSON object of strings: %v", err)
 	}
 	page, size := a.number("page"), a.number("pageSize")
 	if page < 1 || size < 1 {
-		return "", badRequest("page and pageSize must be at least 1")
+		return "", BadRequest("page and pageSize must be at least 1")
 	}
-	var beans []bean
+	var beans []Bean
 	list := v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}, Search: q.Name})
 	for i := range list {
 		d := &list[i]
-		if v.spend(1) && strings.Contains(d.PhysicalName, q.Name) && passesFilter(d, q.Filter) {
+		if v.Spend(1) && strings.Contains(d.PhysicalName, q.Name) && passesFilter(d, q.Filter) {
 			beans = append(beans, v.destinationBean(d))
 		}
 	}
@@ -178,12 +182,12 @@ func queryDestinations(v *view, kind operate.Kind, a arguments) (string, error) 
 	data := object{}
 	for _, b := range beans[from : from+min(size, count-from)] {
 		properties := object{}
-		for name, value := range v.values(b, nil) {
+		for name, value := range v.Values(b, nil) {
 			properties[strings.ToLower(name[:1])+name[1:]] = value
 		}
-		data[b.name.String()] = properties
+		data[b.Name.String()] = properties
 	}
-	return jsonText(object{"data": data, "count": count}), nil
+	return JSONText(object{"data": Plain(data), "count": count}), nil
 }
 
 func passesFilter(d *operate.Destination, filter string) bool {
@@ -201,14 +205,14 @@ func passesFilter(d *operate.Destination, filter string) bool {
 }
 
 // sortBeans sorts destinations, which are in the order of their names, by a numeric attribute.
-func sortBeans(beans []bean, column string) {
-	i := slices.IndexFunc(destinationAttributes, func(a attribute) bool {
-		return strings.EqualFold(a.name, column)
+func sortBeans(beans []Bean, column string) {
+	i := slices.IndexFunc(destinationAttributes, func(a Attribute) bool {
+		return strings.EqualFold(a.Name, column)
 	})
 	if i < 0 {
 		return
 	}
-	number := func(b bean) float64 {
+	number := func(b Bean) float64 {
 		switch n := destinationAttributes[i].get(b.state).(type) {
 		case int:
 			return float64(n)
@@ -219,5 +223,5 @@ func sortBeans(beans []bean, column string) {
 		}
 		return 0
 	}
-	slices.SortStableFunc(beans, func(x, y bean) int { return cmp.Compare(number(x), number(y)) })
+	slices.SortStableFunc(beans, func(x, y Bean) int { return cmp.Compare(number(x), number(y)) })
 }

@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"encoding/json"
@@ -10,9 +10,9 @@ import (
 // maxNameBytes limits an object name or pattern in a request.
 const maxNameBytes = 4096
 
-// objectName is the name of an MBean, or a pattern of names, as javax.management.ObjectName
+// ObjectName is the name of an MBean, or a pattern of names, as javax.management.ObjectName
 // defines it.
-type objectName struct {
+type ObjectName struct {
 	domain string
 	keys   []key // in the order in which they were written
 	open   bool  // a pattern whose key list has a "*": a name may have more keys
@@ -20,9 +20,10 @@ type objectName struct {
 
 type key struct{ name, value string }
 
-func parseName(text string) (n objectName, err error) {
+// ParseName parses a name or a pattern.
+func ParseName(text string) (n ObjectName, err error) {
 	if len(text) > maxNameBytes {
-		return n, badRequest("an object name may have at most %d bytes", maxNameBytes)
+		return n, BadRequest("an object name may have at most %d bytes", maxNameBytes)
 	}
 	domain, rest, _ := strings.Cut(text, ":")
 	n.domain = domain
@@ -35,9 +36,9 @@ func parseName(text string) (n objectName, err error) {
 		case part == "*":
 			n.open = true
 		case !hasValue || name == "" || strings.ContainsAny(name, ":*?"):
-			return n, badRequest("%q is not an object name; write DOMAIN:KEY=VALUE,KEY=VALUE", text)
+			return n, BadRequest("%q is not an object name; write DOMAIN:KEY=VALUE,KEY=VALUE", text)
 		case repeated:
-			return n, badRequest("the object name %q has the key %s twice", text, name)
+			return n, BadRequest("the object name %q has the key %s twice", text, name)
 		default:
 			n.keys = append(n.keys, key{name, value})
 		}
@@ -65,12 +66,12 @@ func cutKey(list string) (first, rest string, found bool) {
 // reversed.
 var (
 	escaper = strings.NewReplacer(":", "_", ",", "_", "'", "_", `"`, "_", "?", "&qe;", "=", "&amp;",
-		"*", "&ast;")
+		"*", "&ast;", "\n", "_")
 	unescaper = strings.NewReplacer("&qe;", "?", "&amp;", "=", "&ast;", "*")
 )
 
 // with returns the name with more keys, given as names and values in turn. It escapes the values.
-func (n objectName) with(pairs ...string) objectName {
+func (n ObjectName) with(pairs ...string) ObjectName {
 	n.keys = append(make([]key, 0, len(n.keys)+len(pairs)/2), n.keys...)
 	for pair := range slices.Chunk(pairs, 2) {
 		n.keys = append(n.keys, key{pair[0], escaper.Replace(pair[1])})
@@ -78,7 +79,7 @@ func (n objectName) with(pairs ...string) objectName {
 	return n
 }
 
-func (n objectName) lookup(name string) (value string, ok bool) {
+func (n ObjectName) lookup(name string) (value string, ok bool) {
 	for _, k := range n.keys {
 		if k.name == name {
 			return k.value, true
@@ -89,30 +90,31 @@ func (n objectName) lookup(name string) (value string, ok bool) {
 
 func hasWildcard(text string) bool { return strings.ContainsAny(text, "*?") }
 
-func (n objectName) isPattern() bool {
+// IsPattern reports whether n can match other names than itself.
+func (n ObjectName) IsPattern() bool {
 	return n.open || hasWildcard(n.domain) ||
 		slices.ContainsFunc(n.keys, func(k key) bool { return hasWildcard(k.value) })
 }
 
-// anyValue stands for every value of a key in the name that is passed to matches. No MBean has
+// anyValue stands for every value of a key in the name that is passed to Matches. No MBean has
 // it, because a colon is escaped.
 const anyValue = ":"
 
-// matches reports whether a name fits the pattern n.
-func (n objectName) matches(name objectName) bool {
-	if !n.open && len(n.keys) != len(name.keys) || !glob(n.domain, name.domain) {
+// Matches reports whether a name fits the pattern n.
+func (n ObjectName) Matches(name ObjectName) bool {
+	if !n.open && len(n.keys) != len(name.keys) || !Glob(n.domain, name.domain) {
 		return false
 	}
 	for _, k := range n.keys {
-		if value, ok := name.lookup(k.name); !ok || value != anyValue && !glob(k.value, value) {
+		if value, ok := name.lookup(k.name); !ok || value != anyValue && !Glob(k.value, value) {
 			return false
 		}
 	}
 	return true
 }
 
-// glob matches text against a pattern in which * stands for any characters and ? for one.
-func glob(pattern, text string) bool {
+// Glob matches text against a pattern in which * stands for any characters and ? for one.
+func Glob(pattern, text string) bool {
 	p, t, star, resume := 0, 0, -1, 0
 	for t < len(text) {
 		switch {
@@ -134,8 +136,8 @@ func glob(pattern, text string) bool {
 	return strings.Trim(pattern[p:], "*") == ""
 }
 
-// keyList formats the part after the domain. The canonical form has the keys sorted.
-func (n objectName) keyList(canonical bool) string {
+// KeyList formats the part after the domain. The canonical form has the keys sorted.
+func (n ObjectName) KeyList(canonical bool) string {
 	keys := n.keys
 	if canonical {
 		keys = slices.Clone(keys)
@@ -151,13 +153,17 @@ func (n objectName) keyList(canonical bool) string {
 	return strings.Join(parts, ",")
 }
 
-func (n objectName) format(canonical bool) string { return n.domain + ":" + n.keyList(canonical) }
+// Domain returns the part before the colon.
+func (n ObjectName) Domain() string { return n.domain }
 
-func (n objectName) String() string { return n.format(false) }
+// Format formats the whole name; see KeyList.
+func (n ObjectName) Format(canonical bool) string { return n.domain + ":" + n.KeyList(canonical) }
+
+func (n ObjectName) String() string { return n.Format(false) }
 
 // MarshalJSON writes a name that is the value of an attribute.
-func (n objectName) MarshalJSON() ([]byte, error) {
+func (n ObjectName) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
 		Name string `json:"objectName"`
-	}{n.format(true)})
+	}{n.Format(true)})
 }

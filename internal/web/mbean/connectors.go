@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"cmp"
@@ -12,17 +12,17 @@ import (
 
 // connector is the state of a transport connector's MBean.
 type connector struct {
-	v *view
+	v *View
 	manage.Connector
 }
 
-func (v *view) connectorName(name string) objectName {
+func (v *View) connectorName(name string) ObjectName {
 	return v.name("connector", "clientConnectors", "connectorName", name)
 }
 
-func connectorBeans(v *view, _ objectName) (beans []bean) {
+func connectorBeans(v *View, _ ObjectName) (beans []Bean) {
 	for _, c := range v.status().Connectors {
-		beans = append(beans, bean{v.connectorName(c.Name), connectorClass, connector{v, c}})
+		beans = append(beans, Bean{v.connectorName(c.Name), connectorClass, connector{v, c}})
 	}
 	return beans
 }
@@ -36,9 +36,9 @@ func countConnections(c connector) (n int) {
 	return n
 }
 
-var connectorClass = &class{name: jmxPackage + "ConnectorView",
-	description: "A transport connector",
-	attributes: []attribute{
+var connectorClass = &Class{Name: jmxPackage + "ConnectorView",
+	Description: "A transport connector",
+	Attributes: []Attribute{
 		attr("Name", func(c connector) string { return c.Name }),
 		attr("BrokerName", func(c connector) string { return c.v.identity().broker }),
 		attr("URI", func(c connector) string { return c.Address }),
@@ -46,9 +46,9 @@ var connectorClass = &class{name: jmxPackage + "ConnectorView",
 		attr("StatisticsEnabled", func(connector) bool { return true }),
 		attr("ConnectionCount", countConnections),
 	},
-	operations: op(func(c connector, _ arguments) (int, error) { return countConnections(c), nil },
+	Operations: op(func(c connector, _ arguments) (int, error) { return countConnections(c), nil },
 		"connectionCount()"),
-	omitted: strings.Fields(`AllowLinkStealingEnabled AuditNetworkProducers AutoStart BrokerInfoString
+	Omitted: strings.Fields(`AllowLinkStealingEnabled AuditNetworkProducers AutoStart BrokerInfoString
 		ConnectURI DiscoveryURI EnableStatusMonitor MaxConnectionExceededCount
 		MaximumConsumersAllowedPerConnection MaximumProducersAllowedPerConnection PublishableConnectURI
 		RebalanceClusterClients UpdateClusterClients UpdateClusterClientsOnRemove UpdateClusterFilter`),
@@ -56,7 +56,7 @@ var connectorClass = &class{name: jmxPackage + "ConnectorView",
 
 // connection is the state of a connection's two MBeans.
 type connection struct {
-	v *view
+	v *View
 	*operate.Connection
 }
 
@@ -68,17 +68,17 @@ func remoteAddress(address string) string {
 	return "tcp://" + address
 }
 
-func (v *view) connectionName(c *operate.Connection, viewType, name string) objectName {
+func (v *View) connectionName(c *operate.Connection, viewType, name string) ObjectName {
 	return v.connectorName(c.Connector).with("connectionViewType", viewType, "connectionName", name)
 }
 
-func connectionBeans(v *view, _ objectName) (beans []bean) {
+func connectionBeans(v *View, _ ObjectName) (beans []Bean) {
 	list := v.clients().Connections
 	for i := range list {
 		c := connection{v, &list[i]}
 		beans = append(beans,
-			bean{v.connectionName(c.Connection, "clientId", c.ClientID), connectionClass, c},
-			bean{v.connectionName(c.Connection, "remoteAddress", remoteAddress(c.Address)),
+			Bean{v.connectionName(c.Connection, "clientId", c.ClientID), connectionClass, c},
+			Bean{v.connectionName(c.Connection, "remoteAddress", remoteAddress(c.Address)),
 				connectionClass, c})
 	}
 	return beans
@@ -86,12 +86,12 @@ func connectionBeans(v *view, _ objectName) (beans []bean) {
 
 // endpoints are the names of the MBeans of one connection.
 type endpoints struct {
-	connection           *objectName
-	consumers, producers []objectName
+	connection           *ObjectName
+	consumers, producers []ObjectName
 }
 
 // endpointsOf returns the MBeans of the connection with that id.
-func (v *view) endpointsOf(id string) endpoints {
+func (v *View) endpointsOf(id string) endpoints {
 	if v.endpointsOnce != nil {
 		return v.endpointsOnce[id]
 	}
@@ -120,36 +120,36 @@ func (v *view) endpointsOf(id string) endpoints {
 	return all[id]
 }
 
-var connectionClass = &class{name: jmxPackage + "ConnectionView", description: "A connection",
-	attributes: []attribute{
+var connectionClass = &Class{Name: jmxPackage + "ConnectionView", Description: "A connection",
+	Attributes: []Attribute{
 		attr("ClientId", func(c connection) string { return c.ClientID }),
 		attr("ConnectionId", func(c connection) string { return c.ClientID }), // as in ActiveMQ
-		attr("UserName", func(c connection) nullable { return nullable(c.User) }),
+		attr("UserName", func(c connection) Nullable { return Nullable(c.User) }),
 		attr("RemoteAddress", func(c connection) string { return remoteAddress(c.Address) }),
 		attr("Active", func(connection) bool { return true }), // only those are listed
 		attr("Connected", func(connection) bool { return true }),
 		attr("ConnectedTimestamp", func(c connection) int64 { return c.v.nowMs - c.SinceMs }),
 		attr("FaultTolerantConnection", func(c connection) bool { return c.Failover }),
 		attr("NetworkConnection", func(c connection) bool { return c.Peer != "" }),
-		attr("Consumers", func(c connection) []objectName { return c.v.endpointsOf(c.ID).consumers }),
-		attr("Producers", func(c connection) []objectName { return c.v.endpointsOf(c.ID).producers }),
+		attr("Consumers", func(c connection) []ObjectName { return c.v.endpointsOf(c.ID).consumers }),
+		attr("Producers", func(c connection) []ObjectName { return c.v.endpointsOf(c.ID).producers }),
 	},
-	operations: action(func(c connection, _ arguments) error {
+	Operations: action(func(c connection, _ arguments) error {
 		return c.v.ops.CloseConnection(c.v.ctx, c.ID)
 	}, "stop()"),
-	omitted: strings.Fields(`ActiveTransactionCount Blocked DispatchQueueSize Manageable
+	Omitted: strings.Fields(`ActiveTransactionCount Blocked DispatchQueueSize Manageable
 		OldestActiveTransactionDuration Slow WireFormatInfo`),
 }
 
 // network is the state of a network connector's MBean.
 type network struct {
-	v *view
+	v *View
 	operate.NetworkConnector
 }
 
-func networkConnectorBeans(v *view, _ objectName) (beans []bean) {
+func networkConnectorBeans(v *View, _ ObjectName) (beans []Bean) {
 	for _, n := range v.settings().NetworkConnectors {
-		beans = append(beans, bean{v.name("connector", "networkConnectors", "networkConnectorName",
+		beans = append(beans, Bean{v.name("connector", "networkConnectors", "networkConnectorName",
 			n.Name), networkClass, network{v, n}})
 	}
 	return beans
@@ -162,12 +162,12 @@ func changeConnector(what string) func(network, arguments) error {
 	}
 }
 
-var networkClass = &class{name: jmxPackage + "NetworkConnectorView",
-	description: "A network connector",
-	attributes: []attribute{
+var networkClass = &Class{Name: jmxPackage + "NetworkConnectorView",
+	Description: "A network connector",
+	Attributes: []Attribute{
 		attr("Name", func(n network) string { return n.Name }),
 		attr("Uri", func(n network) string { return n.URI }),
-		attr("UserName", func(n network) nullable { return nullable(n.User) }),
+		attr("UserName", func(n network) Nullable { return Nullable(n.User) }),
 		attr("AutoStart", func(n network) bool { return n.AutoStart }),
 		attr("Duplex", func(n network) bool { return n.Duplex }),
 		attr("DynamicOnly", func(n network) bool { return n.DynamicOnly }),
@@ -183,21 +183,21 @@ var networkClass = &class{name: jmxPackage + "NetworkConnectorView",
 		attr("ConsumerTTL", func(n network) int { return n.ConsumerTTL }),
 		attr("PrefetchSize", func(n network) int { return n.Prefetch }),
 	},
-	operations: slices.Concat(action(changeConnector(manage.StartConnector), "start()"),
+	Operations: slices.Concat(action(changeConnector(manage.StartConnector), "start()"),
 		action(changeConnector(manage.StopConnector), "stop()")),
-	omitted: strings.Fields(`AdvisoryPrefetchSize BridgeExceptionCount DispatchAsync
+	Omitted: strings.Fields(`AdvisoryPrefetchSize BridgeExceptionCount DispatchAsync
 		LocalExceptionCount LocalUri Password RemoteExceptionCount RemotePassword RemoteUserName
 		StartedTimestamp StoppedTimestamp`),
 }
 
 // link is the state of a bridge's MBean.
 type link struct {
-	v *view
+	v *View
 	*manage.Bridge
 }
 
 // bridgeBeans returns the running bridges. Scripts detect an outage by the absence of the MBean.
-func bridgeBeans(v *view, _ objectName) (beans []bean) {
+func bridgeBeans(v *View, _ ObjectName) (beans []Bean) {
 	list := v.status().Bridges
 	for i := range list {
 		b, side := &list[i], "networkConnectors"
@@ -205,15 +205,15 @@ func bridgeBeans(v *view, _ objectName) (beans []bean) {
 			side = "duplexNetworkConnectors"
 		}
 		if b.State == bridge.Running.String() {
-			beans = append(beans, bean{v.name("connector", side, "networkConnectorName", b.Name,
+			beans = append(beans, Bean{v.name("connector", side, "networkConnectorName", b.Name,
 				"networkBridge", remoteAddress(cmp.Or(b.URI, b.Peer))), bridgeClass, link{v, b}})
 		}
 	}
 	return beans
 }
 
-var bridgeClass = &class{name: jmxPackage + "NetworkBridgeView", description: "A running bridge",
-	attributes: []attribute{
+var bridgeClass = &Class{Name: jmxPackage + "NetworkBridgeView", Description: "A running bridge",
+	Attributes: []Attribute{
 		attr("LocalBrokerName", func(l link) string { return l.v.identity().broker }),
 		attr("RemoteBrokerName", func(l link) string { return l.Peer }),
 		attr("RemoteBrokerId", func(l link) string { return l.PeerID }),
@@ -224,5 +224,5 @@ var bridgeClass = &class{name: jmxPackage + "NetworkBridgeView", description: "A
 		attr("ReceivedCounter", func(l link) int64 { return l.Received }),
 		attr("StartedTimestamp", func(l link) int64 { return l.v.nowMs - l.SinceMs }),
 	},
-	omitted: strings.Fields("LocalAddress LocalExceptionCount RemoteExceptionCount"),
+	Omitted: strings.Fields("LocalAddress LocalExceptionCount RemoteExceptionCount"),
 }

@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// view is the broker as one HTTP request sees it. It asks the broker only for what the request
+// View is the broker as one request sees it. It asks the broker only for what the request
 // reads, and for each thing once, until the request changes something.
 //
 // A query that fails sets err and returns an empty result, so that attributes need no error
-// handling. view.run reports err instead of their values.
-type view struct {
-	ctx     context.Context
-	handler *handler
-	ops     operate.Operations // nil while the broker waits to start
-	nowMs   int64              // when the request began, since 1970
-	err     error
-	spent   int // see MaxValues
+// handling. FirstError reports err instead of their values.
+type View struct {
+	ctx    context.Context
+	server *Server
+	ops    operate.Operations // nil while the broker waits to start
+	nowMs  int64              // when the request began, since 1970
+	err    error
+	spent  int // see MaxValues
 	cache
 }
 
@@ -37,10 +37,10 @@ type cache struct {
 }
 
 // forget drops the answers that a change has outdated.
-func (v *view) forget() { v.cache = cache{} }
+func (v *View) forget() { v.cache = cache{} }
 
 // ask runs a query unless slot has its answer.
-func ask[T any](v *view, slot **T, query func(context.Context) (*T, error)) *T {
+func ask[T any](v *View, slot **T, query func(context.Context) (*T, error)) *T {
 	if *slot == nil && v.err == nil {
 		*slot, v.err = query(v.ctx)
 	}
@@ -50,13 +50,13 @@ func ask[T any](v *view, slot **T, query func(context.Context) (*T, error)) *T {
 	return *slot
 }
 
-func (v *view) overview() *operate.Overview { return ask(v, &v.overviewOnce, v.ops.Overview) }
-func (v *view) settings() *operate.Settings { return ask(v, &v.settingsOnce, v.ops.Settings) }
-func (v *view) clients() *operate.Clients   { return ask(v, &v.clientsOnce, v.ops.Clients) }
-func (v *view) status() *manage.Status      { return &v.overview().Status }
-func (v *view) counts() *operate.Counts     { return &v.overview().Counts }
+func (v *View) overview() *operate.Overview { return ask(v, &v.overviewOnce, v.ops.Overview) }
+func (v *View) settings() *operate.Settings { return ask(v, &v.settingsOnce, v.ops.Settings) }
+func (v *View) clients() *operate.Clients   { return ask(v, &v.clientsOnce, v.ops.Clients) }
+func (v *View) status() *manage.Status      { return &v.overview().Status }
+func (v *View) counts() *operate.Counts     { return &v.overview().Counts }
 
-func (v *view) jobs() []operate.Job {
+func (v *View) jobs() []operate.Job {
 	return *ask(v, &v.jobsOnce, func(ctx context.Context) (*manage.List[operate.Job], error) {
 		jobs, err := v.ops.Jobs(ctx, "")
 		return &jobs, err
@@ -68,8 +68,8 @@ func (v *view) jobs() []operate.Job {
 const queryCost = 500
 
 // query returns the destinations that q selects, including advisory topics.
-func (v *view) query(q operate.DestinationQuery) []operate.Destination {
-	if !v.spend(queryCost) {
+func (v *View) query(q operate.DestinationQuery) []operate.Destination {
+	if !v.Spend(queryCost) {
 		return nil
 	}
 	q.Advisories = true
@@ -81,7 +81,7 @@ func (v *view) query(q operate.DestinationQuery) []operate.Destination {
 	return page.Items
 }
 
-func (v *view) destinations(kind operate.Kind) []operate.Destination {
+func (v *View) destinations(kind operate.Kind) []operate.Destination {
 	list, known := v.destinationLists[kind]
 	if known {
 		return list
@@ -98,34 +98,34 @@ func (v *view) destinations(kind operate.Kind) []operate.Destination {
 
 // identity is what never changes about a broker.
 type identity struct {
-	name    objectName // of the Broker MBean
+	name    ObjectName // of the Broker MBean
 	broker  string
 	version string
 }
 
-// identity asks the broker once in the life of the handler, so that the name of one queue can be
+// identity asks the broker once in the life of the server, so that the name of one queue can be
 // checked without a snapshot of the broker.
-func (v *view) identity() *identity {
-	if known := v.handler.identity.Load(); known != nil {
+func (v *View) identity() *identity {
+	if known := v.server.identity.Load(); known != nil {
 		return known
 	}
 	var s *manage.Status
 	if v.ops != nil {
 		s = v.status()
 	} else {
-		s, v.err = v.handler.subject.Status(v.ctx)
+		s, v.err = v.server.subject.Status(v.ctx)
 	}
 	if v.err != nil {
 		return &identity{}
 	}
 	id := &identity{broker: s.Broker, version: s.Version,
-		name: objectName{domain: activeMQDomain}.with("type", "Broker", "brokerName", s.Broker)}
-	v.handler.identity.Store(id)
+		name: ObjectName{domain: activeMQDomain}.with("type", "Broker", "brokerName", s.Broker)}
+	v.server.identity.Store(id)
 	return id
 }
 
 // name returns the name of an MBean of the broker.
-func (v *view) name(pairs ...string) objectName { return v.identity().name.with(pairs...) }
+func (v *View) name(pairs ...string) ObjectName { return v.identity().name.with(pairs...) }
 
 const activeMQDomain = "org.apache.activemq"
 
@@ -134,7 +134,7 @@ type family struct {
 	// keys are the keys after those of the broker: NAME=VALUE, or NAME if it can have any value.
 	keys string
 	// beans returns at least the members that match the pattern.
-	beans func(v *view, pattern objectName) []bean
+	beans func(v *View, pattern ObjectName) []Bean
 }
 
 // families returns all kinds of MBean of a running broker.
@@ -155,29 +155,32 @@ func families() []family {
 	}
 }
 
-// find returns the MBeans that a name or pattern matches. It does not ask the broker about
+// Find returns the MBeans that a name or pattern matches. It does not ask the broker about
 // families that the pattern cannot match.
-func (v *view) find(pattern objectName) []bean {
-	beans := processBeans(v.handler.process)
+func (v *View) Find(pattern ObjectName) []Bean {
+	var beans []Bean
+	if pattern.domain != activeMQDomain {
+		beans = processBeans(&v.server.process)
+	}
 	switch {
-	case !glob(pattern.domain, activeMQDomain):
+	case !Glob(pattern.domain, activeMQDomain):
 	case v.ops == nil:
-		beans = append(beans, bean{v.name(), slaveClass, v})
+		beans = append(beans, brokerBeans(v, pattern)...)
 	default:
 		for _, f := range families() {
-			if pattern.matches(f.template(v.name())) {
+			if pattern.Matches(f.template(v.name())) {
 				beans = append(beans, f.beans(v, pattern)...)
 			}
 		}
 	}
-	if !v.spend(len(beans)) {
+	if !v.Spend(len(beans)) {
 		return nil
 	}
-	return slices.DeleteFunc(beans, func(b bean) bool { return !pattern.matches(b.name) })
+	return slices.DeleteFunc(beans, func(b Bean) bool { return !pattern.Matches(b.Name) })
 }
 
 // template returns a name that stands for all members.
-func (f family) template(broker objectName) objectName {
+func (f family) template(broker ObjectName) ObjectName {
 	for k := range strings.FieldsFuncSeq(f.keys, func(c rune) bool { return c == ',' }) {
 		name, value, fixed := strings.Cut(k, "=")
 		if !fixed {
@@ -207,7 +210,7 @@ func parseDestination(text string) message.Destination {
 }
 
 // destinationName returns the name of a destination's MBean.
-func (v *view) destinationName(d message.Destination) objectName {
+func (v *View) destinationName(d message.Destination) ObjectName {
 	var typeName string
 	for _, k := range kinds {
 		if k.core == d.Kind {

@@ -1,9 +1,8 @@
-package jolokia
+package mbean
 
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,17 +71,18 @@ func onMatching(action operate.Action) func(destination, arguments) (int, error)
 
 var browseOperations = slices.Concat(
 	op(browse, "browse()", "browse(selector)"),
-	op(func(d destination, a arguments) (table, error) {
+	op(func(d destination, a arguments) (Table, error) {
 		messages, err := d.read(a.text("selector"), "")
-		out := table{}
+		out := Table{Type: "MessageList", Columns: describeMessage(&operate.Message{}),
+			Index: []string{"JMSMessageID"}}
 		for i := range messages {
-			out[messages[i].ID] = describeMessage(&messages[i])
+			out.Rows = append(out.Rows, describeMessage(&messages[i]).Items)
 		}
 		return out, err
 	}, "browseAsTable()", "browseAsTable(selector)"),
-	op(func(d destination, a arguments) (composite, error) {
+	op(func(d destination, a arguments) (*Composite, error) {
 		if a.text("messageId") == "" {
-			return nil, badRequest("the message id is empty")
+			return nil, BadRequest("the message id is empty")
 		}
 		messages, err := d.read("", a.text("messageId"))
 		if len(messages) == 0 {
@@ -102,20 +102,24 @@ func (d destination) read(selector, id string) ([]operate.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.v.spend(len(page.Items) * valuesPerMessage)
+	d.v.Spend(len(page.Items) * valuesPerMessage)
 	return page.Items, nil
 }
 
-func browse(d destination, a arguments) (composites, error) {
+func browse(d destination, a arguments) ([]*Composite, error) {
 	messages, err := d.read(a.text("selector"), "")
-	return listOf(messages, func(m operate.Message) object { return describeMessage(&m) }), err
+	out := make([]*Composite, len(messages))
+	for i := range messages {
+		out[i] = describeMessage(&messages[i])
+	}
+	return out, err
 }
 
 // valuesPerMessage is about how many keys describeMessage returns.
 const valuesPerMessage = 25
 
 // describeMessage returns a message with the keys of ActiveMQ's CompositeData.
-func describeMessage(m *operate.Message) object {
+func describeMessage(m *operate.Message) *Composite {
 	mode := "NON-PERSISTENT"
 	if m.Persistent {
 		mode = "PERSISTENT"
@@ -129,43 +133,51 @@ func describeMessage(m *operate.Message) object {
 		path = "[" + strings.Join(ids, ", ") + "]"
 	}
 	out := object{"JMSMessageID": m.ID, "JMSDestination": m.Destination, "JMSDeliveryMode": mode,
-		"JMSCorrelationID": nullable(m.CorrelationID), "JMSReplyTo": nullable(m.ReplyTo),
-		"JMSType": nullable(m.Type), "JMSExpiration": m.ExpirationMs, "JMSPriority": m.Priority,
+		"JMSCorrelationID": Nullable(m.CorrelationID), "JMSReplyTo": Nullable(m.ReplyTo),
+		"JMSType": Nullable(m.Type), "JMSExpiration": m.ExpirationMs, "JMSPriority": m.Priority,
 		"JMSRedelivered": m.Redeliveries > 0,
-		"JMSTimestamp":   time.UnixMilli(m.TimestampMs).UTC().Format(time.RFC3339Nano),
-		"JMSXGroupID":    nullable(m.GroupID), "JMSXGroupSeq": m.GroupSequence,
-		"JMSXUserID": nullable(m.UserID), "BrokerPath": path,
-		"OriginalDestination": nullable(m.OriginalDestination), "PropertiesText": mapText(m.Properties)}
+		"JMSTimestamp":   time.UnixMilli(m.TimestampMs),
+		"JMSXGroupID":    Nullable(m.GroupID), "JMSXGroupSeq": m.GroupSequence,
+		"JMSXUserID": Nullable(m.UserID), "BrokerPath": path,
+		"OriginalDestination": Nullable(m.OriginalDestination), "PropertiesText": mapText(m.Properties)}
 	for javaType := range strings.FieldsSeq("String Boolean Byte Short Int Long Float Double") {
-		typed := object{}
-		for _, p := range m.Properties {
-			if strings.EqualFold(p.Type, javaType) {
-				typed[p.Name] = propertyValue(p)
-			}
-		}
-		out[javaType+"Properties"] = typed
+		out[javaType+"Properties"] = propertyTable(m.Properties, javaType)
 	}
 	switch b := &m.Body; b.Type {
 	case "text":
 		out["Text"] = b.Text
 	case "bytes":
-		out["BodyLength"] = len(b.Bytes)
-		out["BodyPreview"] = plain(b.Bytes[:min(len(b.Bytes), previewBytes)])
+		out["BodyLength"] = int64(len(b.Bytes))
+		out["BodyPreview"] = b.Bytes[:min(len(b.Bytes), previewBytes)]
 	case "map":
 		out["ContentMap"] = mapText(b.Entries)
 	}
-	return out
+	return &Composite{"org.apache.activemq.command.ActiveMQ" + messageClasses[m.Body.Type] + "Message",
+		out}
 }
 
-// propertyValue returns a property as a JSON value, or as text if JSON has none, as for NaN.
-func propertyValue(p operate.Property) any {
-	if n, err := strconv.ParseFloat(p.Value, 64); err == nil && (math.IsNaN(n) || math.IsInf(n, 0)) {
-		return p.Value
+// messageClasses has the part of the name of a message's Java class that depends on its body.
+var messageClasses = map[string]string{"text": "Text", "bytes": "Bytes", "map": "Map",
+	"stream": "Stream", "object": "Object", "blob": "Blob"}
+
+// propertyTable returns the properties of one type, such as String or Int.
+func propertyTable(properties []operate.Property, javaType string) Table {
+	kind, box := strings.ToLower(javaType), strings.Replace(javaType, "Int", "Integer", 1)
+	name := "java.util.Map<java.lang.String, java.lang." + box + ">"
+	example, _ := message.ParseScalar(kind, "0") // every type has a 0
+	t := Table{Type: name, Columns: &Composite{name, object{"key": "", "value": example}},
+		Index: []string{"key"}}
+	for _, p := range properties {
+		if p.Type != kind {
+			continue
+		}
+		value, err := p.Parse()
+		if err != nil {
+			value = p.Value
+		}
+		t.Rows = append(t.Rows, object{"key": p.Name, "value": value})
 	}
-	if value, err := p.Parse(); err == nil {
-		return value
-	}
-	return p.Value
+	return t
 }
 
 // mapText formats entries like a Java map.
@@ -184,15 +196,15 @@ var sendOperations = slices.Concat(
 	}, "sendTextMessage(body)", "sendTextMessage(headers map, body)",
 		"sendTextMessage(body, user, password)", "sendTextMessage(headers map, body, user, password)"),
 	op(func(d destination, a arguments) (string, error) {
-		headers := map[string]string{}
+		headers := Headers{}
 		for pair := range strings.SplitSeq(a.text("properties"), cmp.Or(a.text("delimiter"), ",")) {
 			if name, value, ok := strings.Cut(pair, "="); ok {
-				headers[name] = value
+				headers[name] = operate.Property{Name: name, Type: "string", Value: value}
 			}
 		}
 		take := func(name string) string {
 			defer delete(headers, name)
-			return headers[name]
+			return headers[name].Value
 		}
 		return d.send(headers, take("body"), take("username"), take("password"))
 	}, "sendTextMessageWithProperties(properties)",
@@ -203,19 +215,19 @@ var sendOperations = slices.Concat(
 
 // send sends a text message. As in ActiveMQ, it is not persistent and has priority 0 unless its
 // headers say otherwise.
-func (d destination) send(headers map[string]string, body, user, password string) (string, error) {
+func (d destination) send(headers Headers, body, user, password string) (string, error) {
 	r := operate.SendRequest{Destination: d.Name, Text: body, User: user, Password: password,
 		NonPersistent: true, Priority: new(0)}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		if err := setHeader(&r, name, headers[name]); err != nil {
+		if err := setHeader(&r, headers[name]); err != nil {
 			return "", message.Errorf(message.IllegalState, "the header %s must be a number", name)
 		}
 	}
 	return d.v.ops.Send(d.v.ctx, r)
 }
 
-func setHeader(r *operate.SendRequest, name, value string) (err error) {
-	switch name {
+func setHeader(r *operate.SendRequest, header operate.Property) (err error) {
+	switch value := header.Value; header.Name {
 	case "JMSCorrelationID":
 		r.CorrelationID = value
 	case "JMSType":
@@ -236,7 +248,7 @@ func setHeader(r *operate.SendRequest, name, value string) (err error) {
 		r.TimeToLiveMs, err = strconv.ParseInt(value, 10, 64)
 		fallthrough // ActiveMQ keeps it as a property too
 	default:
-		r.Properties = append(r.Properties, operate.Property{Name: name, Type: "string", Value: value})
+		r.Properties = append(r.Properties, header)
 	}
 	return err
 }

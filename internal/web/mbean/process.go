@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"fmt"
@@ -12,6 +12,15 @@ import (
 
 	"github.com/prometheus/procfs"
 )
+
+// JolokiaVersion is the version of Jolokia's agent whose answers the MBeans are compared with.
+const JolokiaVersion = "2.6.0"
+
+// Delegate is the name of the MBean that describes the server.
+const Delegate = "JMImplementation:type=MBeanServerDelegate"
+
+// platform begins the names of the interfaces of the MBeans in java.lang.
+const platform = "java.lang.management."
 
 // started is close to the start of the process.
 var started = time.Now()
@@ -28,9 +37,11 @@ type process struct {
 	load        float64 // its result
 }
 
-func processBeans(p *process) []bean {
-	name := objectName{domain: "java.lang"}.with
-	return []bean{
+// processBeans has no ClassLoading. With that MBean, jconsole would fill its VM Summary, and drop
+// the connection at the first attribute that is missing.
+func processBeans(p *process) []Bean {
+	name := ObjectName{domain: "java.lang"}.with
+	return []Bean{
 		{name("type", "Memory"), memoryClass, p},
 		{name("type", "Runtime"), runtimeClass, p},
 		{name("type", "Threading"), threadingClass, p},
@@ -38,22 +49,24 @@ func processBeans(p *process) []bean {
 		{name("type", "GarbageCollector", "name", "Go"), collectorClass, p},
 		{name("type", "MemoryPool", "name", heapPool), heapPoolClass, p},
 		{name("type", "MemoryPool", "name", nonHeapPool), nonHeapPoolClass, p},
-		{objectName{domain: "JMImplementation"}.with("type", "MBeanServerDelegate"), delegateClass, p},
+		{ObjectName{domain: "JMImplementation"}.with("type", "MBeanServerDelegate"), delegateClass, p},
 	}
 }
 
 // delegateClass describes the MBean server. Every JVM has it, and JMX clients read it to test a
 // connection or to notice a restart.
-var delegateClass = &class{name: "javax.management.MBeanServerDelegate",
-	description: "The MBean server",
-	attributes: []attribute{
+var delegateClass = &Class{Name: "javax.management.MBeanServerDelegate",
+	Description: "The MBean server",
+	Interfaces: []string{"javax.management.MBeanServerDelegateMBean",
+		"javax.management.NotificationBroadcaster", "javax.management.NotificationEmitter"},
+	Attributes: []Attribute{
 		attr("MBeanServerId", func(*process) string {
 			host, _ := os.Hostname() // the time alone also tells two runs apart
 			return fmt.Sprint(host, "_", started.UnixMilli())
 		}),
 		attr("ImplementationName", func(*process) string { return "Hopwire" }),
 		attr("ImplementationVendor", func(*process) string { return "Hopwire" }),
-		attr("ImplementationVersion", func(*process) string { return agentVersion }),
+		attr("ImplementationVersion", func(*process) string { return JolokiaVersion }),
 		attr("SpecificationName", func(*process) string { return "Java Management Extensions" }),
 		attr("SpecificationVendor", func(*process) string { return "Oracle Corporation" }),
 		attr("SpecificationVersion", func(*process) string { return "1.4" }),
@@ -74,7 +87,7 @@ func sum(names ...string) (total int64) {
 }
 
 // heapUsage returns a MemoryUsage of the heap with that many bytes in use.
-func heapUsage(used int64) composite {
+func heapUsage(used int64) *Composite {
 	const heap = "/memory/classes/heap/"
 	limit := sum("/gc/gomemlimit:bytes")
 	if limit == math.MaxInt64 {
@@ -86,16 +99,21 @@ func heapUsage(used int64) composite {
 	if limit >= 0 {
 		limit = max(limit, committed)
 	}
-	return composite{"init": 0, "used": used, "committed": committed, "max": limit}
+	return memoryUsage(used, committed, limit)
 }
 
-func heapNow(*process) composite { return heapUsage(sum("/memory/classes/heap/objects:bytes")) }
+func memoryUsage(used, committed, limit int64) *Composite {
+	return &Composite{"java.lang.management.MemoryUsage",
+		object{"init": int64(0), "used": used, "committed": committed, "max": limit}}
+}
 
-func nonHeapNow(*process) composite {
+func heapNow(*process) *Composite { return heapUsage(sum("/memory/classes/heap/objects:bytes")) }
+
+func nonHeapNow(*process) *Composite {
 	const classes = "/memory/classes/"
 	used := sum(classes+"heap/stacks:bytes", classes+"os-stacks:bytes", classes+"other:bytes",
 		classes+"metadata/other:bytes", classes+"metadata/mspan/inuse:bytes")
-	return composite{"init": 0, "used": used, "committed": used, "max": -1}
+	return memoryUsage(used, used, -1)
 }
 
 // Go has no generations, so the heap is one pool, and the runtime's other memory a second.
@@ -104,30 +122,33 @@ const (
 	nonHeapPool = "Go runtime"
 )
 
-var heapPoolClass = &class{name: "sun.management.MemoryPoolImpl", description: "The heap",
-	attributes: []attribute{
+var heapPoolClass = &Class{Name: "sun.management.MemoryPoolImpl", Description: "The heap",
+	Interfaces: []string{platform + "MemoryPoolMXBean"},
+	Attributes: []Attribute{
 		attr("Name", func(*process) string { return heapPool }),
 		attr("Type", func(*process) string { return "HEAP" }),
 		attr("Usage", heapNow),
-		attr("CollectionUsage", func(*process) composite {
+		attr("CollectionUsage", func(*process) *Composite {
 			return heapUsage(sum("/gc/heap/live:bytes"))
 		}),
 	},
-	omitted: []string{"PeakUsage"},
+	Omitted: []string{"PeakUsage"},
 }
 
-var nonHeapPoolClass = &class{name: "sun.management.MemoryPoolImpl",
-	description: "Stacks and the runtime's own memory",
-	attributes: []attribute{
+var nonHeapPoolClass = &Class{Name: "sun.management.MemoryPoolImpl",
+	Description: "Stacks and the runtime's own memory",
+	Interfaces:  []string{platform + "MemoryPoolMXBean"},
+	Attributes: []Attribute{
 		attr("Name", func(*process) string { return nonHeapPool }),
 		attr("Type", func(*process) string { return "NON_HEAP" }),
 		attr("Usage", nonHeapNow),
 	},
-	omitted: []string{"CollectionUsage", "PeakUsage"},
+	Omitted: []string{"CollectionUsage", "PeakUsage"},
 }
 
-var memoryClass = &class{name: "sun.management.MemoryImpl", description: "The process's memory",
-	attributes: []attribute{
+var memoryClass = &Class{Name: "sun.management.MemoryImpl", Description: "The process's memory",
+	Interfaces: []string{platform + "MemoryMXBean"},
+	Attributes: []Attribute{
 		attr("HeapMemoryUsage", heapNow),
 		attr("NonHeapMemoryUsage", nonHeapNow),
 		attr("ObjectPendingFinalizationCount", func(*process) int {
@@ -137,8 +158,9 @@ var memoryClass = &class{name: "sun.management.MemoryImpl", description: "The pr
 	},
 }
 
-var runtimeClass = &class{name: "sun.management.RuntimeImpl", description: "The process",
-	attributes: []attribute{
+var runtimeClass = &Class{Name: "sun.management.RuntimeImpl", Description: "The process",
+	Interfaces: []string{platform + "RuntimeMXBean"},
+	Attributes: []Attribute{
 		attr("Uptime", func(*process) int64 { return time.Since(started).Milliseconds() }),
 		attr("StartTime", func(*process) int64 { return started.UnixMilli() }),
 		attr("Pid", func(*process) int64 { return int64(os.Getpid()) }),
@@ -147,12 +169,13 @@ var runtimeClass = &class{name: "sun.management.RuntimeImpl", description: "The 
 	},
 }
 
-var threadingClass = &class{name: "sun.management.ThreadImpl",
-	description: "The threads of the process",
-	attributes: []attribute{
+var threadingClass = &Class{Name: "sun.management.ThreadImpl",
+	Description: "The threads of the process",
+	Interfaces:  []string{platform + "ThreadMXBean"},
+	Attributes: []Attribute{
 		attr("ThreadCount", func(*process) int { return int(sum("/sched/threads/total:threads")) }),
 	},
-	omitted: []string{"DaemonThreadCount", "PeakThreadCount", "TotalStartedThreadCount"},
+	Omitted: []string{"DaemonThreadCount", "PeakThreadCount", "TotalStartedThreadCount"},
 }
 
 func collections() (stats debug.GCStats) {
@@ -160,9 +183,10 @@ func collections() (stats debug.GCStats) {
 	return stats
 }
 
-var collectorClass = &class{name: "sun.management.GarbageCollectorImpl",
-	description: "The garbage collector; its time is that of its pauses",
-	attributes: []attribute{
+var collectorClass = &Class{Name: "sun.management.GarbageCollectorImpl",
+	Description: "The garbage collector; its time is that of its pauses",
+	Interfaces:  []string{platform + "GarbageCollectorMXBean"},
+	Attributes: []Attribute{
 		attr("Name", func(*process) string { return "Go" }),
 		attr("CollectionCount", func(*process) int64 { return collections().NumGC }),
 		attr("CollectionTime", func(*process) int64 { return collections().PauseTotal.Milliseconds() }),
@@ -240,9 +264,10 @@ func loadAverage(*process) float64 {
 	return -1
 }
 
-var systemClass = &class{name: "com.sun.management.internal.OperatingSystemImpl",
-	description: "The operating system",
-	attributes: []attribute{
+var systemClass = &Class{Name: "com.sun.management.internal.OperatingSystemImpl",
+	Description: "The operating system",
+	Interfaces:  []string{platform + "OperatingSystemMXBean"},
+	Attributes: []Attribute{
 		attr("AvailableProcessors", func(*process) int { return runtime.NumCPU() }),
 		attr("SystemLoadAverage", loadAverage),
 		attr("ProcessCpuTime", cpuNanoseconds),

@@ -1,4 +1,4 @@
-package jolokia
+package mbean
 
 import (
 	"cmp"
@@ -14,9 +14,9 @@ import (
 
 // subscription is the state of a consumer's MBean, or of a durable subscription's.
 type subscription struct {
-	v *view
+	v *View
 	operate.Consumer
-	name    objectName
+	name    ObjectName
 	durable *manage.Subscription // nil unless it is durable
 	active  bool                 // it has a consumer
 }
@@ -24,24 +24,24 @@ type subscription struct {
 // subscriptions are all subscriptions of a broker, indexed by destination.
 type subscriptions struct {
 	all      []*subscription
-	single   map[message.Destination][]objectName
+	single   map[message.Destination][]ObjectName
 	patterns []*subscription // those of a pattern or a list
 }
 
 func durableID(clientID, name string) string { return "Durable(" + clientID + ":" + name + ")" }
 
-func (v *view) subscriptionName(destination, clientID, consumerID string) objectName {
+func (v *View) subscriptionName(destination, clientID, consumerID string) ObjectName {
 	return v.destinationName(parseDestination(destination)).with("endpoint", "Consumer",
 		"clientId", clientID, "consumerId", consumerID)
 }
 
-func (v *view) subscriptions() *subscriptions {
+func (v *View) subscriptions() *subscriptions {
 	return ask(v, &v.subscriptionsOnce, func(ctx context.Context) (*subscriptions, error) {
 		durables, err := v.ops.Durables(ctx)
 		if err != nil {
 			return nil, err
 		}
-		out := &subscriptions{single: map[message.Destination][]objectName{}}
+		out := &subscriptions{single: map[message.Destination][]ObjectName{}}
 		online := map[[2]string]operate.Consumer{}
 		for _, c := range v.clients().Consumers {
 			if c.Subscription != "" {
@@ -78,17 +78,17 @@ func (l *subscriptions) add(s *subscription, consumerID string) {
 }
 
 // of returns the names of the subscriptions that consume from a destination.
-func (l *subscriptions) of(d message.Destination) []objectName {
+func (l *subscriptions) of(d message.Destination) []ObjectName {
 	names := slices.Clip(l.single[d])
 	for _, s := range l.patterns {
-		if s.v.spend(1) && covers(parseDestination(s.Destination), d) {
+		if s.v.Spend(1) && covers(parseDestination(s.Destination), d) {
 			names = append(names, s.name)
 		}
 	}
 	return names
 }
 
-func (v *view) subscriptionNames(keep func(*subscription) bool) (names []objectName) {
+func (v *View) subscriptionNames(keep func(*subscription) bool) (names []ObjectName) {
 	for _, s := range v.subscriptions().all {
 		if keep(s) {
 			names = append(names, s.name)
@@ -97,7 +97,7 @@ func (v *view) subscriptionNames(keep func(*subscription) bool) (names []objectN
 	return names
 }
 
-func subscriptionBeans(v *view, _ objectName) (beans []bean) {
+func subscriptionBeans(v *View, _ ObjectName) (beans []Bean) {
 	for _, s := range v.subscriptions().all {
 		c := subscriptionClass
 		switch {
@@ -106,7 +106,7 @@ func subscriptionBeans(v *view, _ objectName) (beans []bean) {
 		case parseDestination(s.Destination).IsTopic():
 			c = topicSubscriptionClass
 		}
-		beans = append(beans, bean{s.name, c, s})
+		beans = append(beans, Bean{s.name, c, s})
 	}
 	return beans
 }
@@ -128,16 +128,16 @@ func splitID(id string) (connection string, session, value int64) {
 const notSet = "NOTSET"
 
 // endpointAttributes are the attributes that consumers and producers have in common.
-func endpointAttributes[T any](of func(T) (id, destination string, c operate.Client)) []attribute {
+func endpointAttributes[T any](of func(T) (id, destination string, c operate.Client)) []Attribute {
 	to := func(state T) message.Destination {
 		if _, text, _ := of(state); text != "" {
 			return parseDestination(text)
 		}
 		return message.Destination{}
 	}
-	return []attribute{
+	return []Attribute{
 		attr("ClientId", func(state T) string { _, _, c := of(state); return c.ClientID }),
-		attr("UserName", func(state T) nullable { _, _, c := of(state); return nullable(c.User) }),
+		attr("UserName", func(state T) Nullable { _, _, c := of(state); return Nullable(c.User) }),
 		attr("ConnectionId", func(state T) string {
 			id, _, _ := of(state)
 			connection, _, _ := splitID(id)
@@ -158,15 +158,15 @@ func endpointAttributes[T any](of func(T) (id, destination string, c operate.Cli
 var subscriptionAttributes = slices.Concat(
 	endpointAttributes(func(s *subscription) (string, string, operate.Client) {
 		return s.ID, s.Destination, s.Client
-	}), []attribute{
+	}), []Attribute{
 		attr("SubscriptionId", func(s *subscription) int64 {
 			if _, _, n := splitID(s.ID); s.active {
 				return n
 			}
 			return -1
 		}),
-		attr("SubscriptionName", func(s *subscription) nullable { return nullable(s.Subscription) }),
-		attr("Selector", func(s *subscription) nullable { return nullable(s.Selector) }),
+		attr("SubscriptionName", func(s *subscription) Nullable { return Nullable(s.Subscription) }),
+		attr("Selector", func(s *subscription) Nullable { return Nullable(s.Selector) }),
 		attr("Active", func(s *subscription) bool { return s.active }),
 		attr("Durable", func(s *subscription) bool { return s.durable != nil }),
 		attr("Network", func(s *subscription) bool { return s.durable != nil && s.durable.Peer != "" }),
@@ -189,7 +189,7 @@ var subscriptionAttributes = slices.Concat(
 		attr("DispatchedCounter", func(s *subscription) int64 { return s.Dispatched }),
 		attr("DequeueCounter", func(s *subscription) int64 { return s.Acknowledged }),
 		attr("ConsumedCount", func(s *subscription) int64 { return s.Acknowledged }),
-		attr("Connection", func(s *subscription) *objectName {
+		attr("Connection", func(s *subscription) *ObjectName {
 			connection, _, _ := splitID(s.ID)
 			return s.v.endpointsOf(connection).connection
 		}),
@@ -197,43 +197,47 @@ var subscriptionAttributes = slices.Concat(
 
 var omittedOfSubscription = []string{"DispatchAsync", "MaximumPendingMessageLimit"}
 
-var subscriptionClass = &class{name: jmxPackage + "SubscriptionView",
-	description: "A consumer of a queue", attributes: subscriptionAttributes,
-	omitted: omittedOfSubscription}
+var subscriptionInterfaces = []string{jmxPackage + "SubscriptionViewMBean"}
 
-var topicSubscriptionClass = &class{name: jmxPackage + "TopicSubscriptionView",
-	description: "A consumer of a topic", attributes: subscriptionAttributes,
-	omitted: slices.Concat(omittedOfSubscription, []string{"DiscardedCount",
+var subscriptionClass = &Class{Name: jmxPackage + "SubscriptionView",
+	Description: "A consumer of a queue", Attributes: subscriptionAttributes,
+	Omitted: omittedOfSubscription}
+
+var topicSubscriptionClass = &Class{Name: jmxPackage + "TopicSubscriptionView",
+	Description: "A consumer of a topic", Attributes: subscriptionAttributes,
+	Interfaces: subscriptionInterfaces,
+	Omitted: slices.Concat(omittedOfSubscription, []string{"DiscardedCount",
 		"MaximumPendingQueueSize"})}
 
-var durableClass = &class{name: jmxPackage + "DurableSubscriptionView",
-	description: "A durable subscription", attributes: subscriptionAttributes,
-	operations: action(func(s *subscription, _ arguments) error {
+var durableClass = &Class{Name: jmxPackage + "DurableSubscriptionView",
+	Description: "A durable subscription", Attributes: subscriptionAttributes,
+	Interfaces: subscriptionInterfaces,
+	Operations: action(func(s *subscription, _ arguments) error {
 		_, err := s.v.ops.RemoveDurable(s.v.ctx, s.ClientID, s.Subscription)
 		return err
 	}, "destroy()"),
-	omitted: slices.Concat(omittedOfSubscription, []string{"CursorFull", "CursorMemoryUsage",
+	Omitted: slices.Concat(omittedOfSubscription, []string{"CursorFull", "CursorMemoryUsage",
 		"CursorPercentUsage"})}
 
-func producerBeans(v *view, _ objectName) []bean {
+func producerBeans(v *View, _ ObjectName) []Bean {
 	return v.producers(func(p *operate.Producer) bool { return p.Destination != "" })
 }
 
-func dynamicProducerBeans(v *view, _ objectName) []bean {
+func dynamicProducerBeans(v *View, _ ObjectName) []Bean {
 	return v.producers(func(p *operate.Producer) bool { return p.Destination == "" })
 }
 
-func (v *view) producers(keep func(*operate.Producer) bool) (beans []bean) {
+func (v *View) producers(keep func(*operate.Producer) bool) (beans []Bean) {
 	list := v.clients().Producers
 	for i := range list {
 		if p := &list[i]; keep(p) {
-			beans = append(beans, bean{v.producerName(p), producerClass, p})
+			beans = append(beans, Bean{v.producerName(p), producerClass, p})
 		}
 	}
 	return beans
 }
 
-func (v *view) producerName(p *operate.Producer) objectName {
+func (v *View) producerName(p *operate.Producer) ObjectName {
 	name := v.name("endpoint", "dynamicProducer")
 	if p.Destination != "" {
 		name = v.destinationName(parseDestination(p.Destination)).with("endpoint", "Producer")
@@ -241,14 +245,14 @@ func (v *view) producerName(p *operate.Producer) objectName {
 	return name.with("clientId", p.ClientID, "producerId", p.ID)
 }
 
-var producerClass = &class{name: jmxPackage + "ProducerView", description: "A producer",
-	attributes: slices.Concat(
+var producerClass = &Class{Name: jmxPackage + "ProducerView", Description: "A producer",
+	Attributes: slices.Concat(
 		endpointAttributes(func(p *operate.Producer) (string, string, operate.Client) {
 			return p.ID, p.Destination, p.Client
-		}), []attribute{
+		}), []Attribute{
 			attr("ProducerId", func(p *operate.Producer) string { return p.ID }),
 			attr("ProducerWindowSize", func(p *operate.Producer) int { return int(p.WindowBytes) }),
 			attr("SentCount", func(p *operate.Producer) int64 { return p.Sent }),
 		}),
-	omitted: strings.Fields("DispatchAsync PercentageBlocked ProducerBlocked TotalTimeBlocked"),
+	Omitted: strings.Fields("DispatchAsync PercentageBlocked ProducerBlocked TotalTimeBlocked"),
 }
