@@ -1,0 +1,149 @@
+// Package jmxremote reads the password file and the access file of Java's JMX agent, which ActiveMQ
+// calls jmx.password and jmx.access.
+package jmxremote
+
+import (
+	"crypto/rand"
+	"crypto/sha1"
+	"crypto/sha256"
+	"crypto/sha3"
+	"crypto/sha512"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"hash"
+	"maps"
+	"slices"
+	"strings"
+
+	"hopwire/internal/java/properties"
+)
+
+// The levels of an access file.
+const (
+	ReadOnly  = "readonly"
+	ReadWrite = "readwrite"
+)
+
+const defaultAlgorithm = "SHA3-512"
+
+// maxProblems limits Users.Problems.
+const maxProblems = 10
+
+// Users are the users who have both a password and an access level.
+type Users struct {
+	users map[string]user
+	// Problems has an error for each user who cannot log in. None contains a password.
+	Problems []error
+}
+
+type user struct {
+	algorithm    string
+	salt, digest []byte
+	level        string
+}
+
+// Parse parses the two files. It fails if no user could log in.
+func Parse(passwordFile, accessFile []byte) (*Users, error) {
+	all := &Users{users: map[string]user{}}
+	passwords, levels := decode(passwordFile), decode(accessFile)
+	for _, name := range slices.Sorted(maps.Keys(passwords)) {
+		switch u, err := parseUser(strings.Fields(passwords[name]), strings.Fields(levels[name])); {
+		case err == nil:
+			all.users[name] = u
+		case len(all.Problems) == maxProblems:
+		case strings.TrimSpace(passwords[name]) == "": // the name may be a password
+			all.Problems = append(all.Problems, err)
+		default:
+			all.Problems = append(all.Problems, fmt.Errorf("user %.100q cannot log in: %w", name, err))
+		}
+	}
+	switch {
+	case len(all.users) > 0:
+		return all, nil
+	case len(all.Problems) > 0:
+		return nil, all.Problems[0]
+	}
+	return nil, errors.New("the file has no user; write NAME PASSWORD")
+}
+
+func decode(file []byte) map[string]string {
+	return properties.Decode(strings.TrimPrefix(string(file), "\uFEFF"))
+}
+
+// parseUser takes the words after a user's name in each file. Since version 10, Java replaces each
+// password in the file by a salt, a digest and the name of its algorithm.
+func parseUser(password, access []string) (user, error) {
+	u := user{algorithm: defaultAlgorithm}
+	switch {
+	case len(password) == 0:
+		return u, errors.New("a line has no password; write NAME PASSWORD")
+	case len(access) == 0 || access[0] != ReadOnly && access[0] != ReadWrite:
+		return u, fmt.Errorf("the access file gives the user no level; add %s or %s there", ReadOnly,
+			ReadWrite)
+	}
+	u.level = access[0]
+	if len(password) == 1 {
+		u.digest = u.digestOf(password[0])
+		return u, nil
+	}
+	if len(password) > 2 {
+		u.algorithm = strings.ToUpper(password[2])
+	}
+	var badSalt, badDigest error
+	u.salt, badSalt = base64.StdEncoding.DecodeString(password[0])
+	u.digest, badDigest = base64.StdEncoding.DecodeString(password[1])
+	if h := newHash(u.algorithm); h == nil || badSalt != nil || badDigest != nil ||
+		len(u.digest) != h.Size() {
+		return u, errors.New("the password has a space, or is not a valid SHA hash; write it as one word")
+	}
+	return u, nil
+}
+
+// newHash returns nil for an unknown algorithm.
+func newHash(algorithm string) hash.Hash {
+	switch algorithm {
+	case "SHA3-512":
+		return sha3.New512()
+	case "SHA3-384":
+		return sha3.New384()
+	case "SHA3-256":
+		return sha3.New256()
+	case "SHA-512":
+		return sha512.New()
+	case "SHA-384":
+		return sha512.New384()
+	case "SHA-256":
+		return sha256.New()
+	case "SHA-1":
+		return sha1.New()
+	}
+	return nil
+}
+
+func (u user) digestOf(password string) []byte {
+	h := newHash(u.algorithm)
+	h.Write(u.salt)
+	h.Write([]byte(password))
+	return h.Sum(nil)
+}
+
+// Hash returns the form of a password in a password file that can stand for any characters.
+func Hash(password string) string {
+	u := user{algorithm: defaultAlgorithm, salt: []byte(rand.Text())}
+	encode := base64.StdEncoding.EncodeToString
+	return encode(u.salt) + " " + encode(u.digestOf(password)) + " " + u.algorithm
+}
+
+// Check returns a user's level if the password is right.
+func (all *Users) Check(name, password string) (level string, ok bool) {
+	u, known := all.users[name]
+	if !known {
+		u.algorithm = defaultAlgorithm // so that an unknown user takes as long as a known one
+	}
+	if subtle.ConstantTimeCompare(u.digestOf(password), u.digest) == 0 {
+		return "", false
+	}
+	return u.level, true
+}

@@ -1,0 +1,35 @@
+package jmxremote
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+// hashedByJava is what Java 17 has made of the password s3cret.
+const hashedByJava = "" +
+	"BVx+NtywMtHPYV+3dGtUPLknzO3y2KXeG6Wepw5RBaWJ6HLMNEe3oHuFNFSYXsYjXXMWtNdGYqoa62MmyTCpSg== " +
+	"7V1nc2XUzMQCwIWP2sBHjsr/lETdPoH6n+G9iM1ThVuPNPBu3XIgZh2GCObsG5UQwtT47pt1ukEJK9XHakbbUg== " +
+	"SHA3-512"
+
+func TestAUserNeedsThePasswordAndALevel(t *testing.T) {
+	users, err := Parse([]byte("# users\nann "+hashedByJava+"\nbob=plain\ncat "+Hash("two words")+
+		"\ndan hidden1\neve hidden2 hidden3\nhidden4\n"),
+		[]byte("ann readwrite create a.B unregister\nbob readonly\ncat readonly\neve readonly"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for login, want := range map[[2]string]string{
+		{"ann", "s3cret"}: ReadWrite, {"bob", "plain"}: ReadOnly, {"cat", "two words"}: ReadOnly,
+		{"ann", hashedByJava}: "", {"bob", "Plain"}: "", {"dan", "hidden1"}: "",
+		{"eve", "hidden2"}: "", {"nobody", ""}: "",
+	} {
+		if level, ok := users.Check(login[0], login[1]); level != want || ok != (want != "") {
+			t.Errorf("%q: got %q, %t; want %q", login, level, ok, want)
+		}
+	}
+	if text := errors.Join(users.Problems...).Error(); len(users.Problems) != 3 ||
+		strings.Contains(text, "hidden") {
+		t.Errorf("want three problems without a password:\n%s", text)
+	}
+}
