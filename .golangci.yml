@@ -232,10 +232,20 @@ linters:
           allow: [hopwire/internal/base/platform, hopwire/internal/base/plural]
         monitoring:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
+          files: ["!$test", "${config-path}/internal/web/{classic,jolokia,mbean,metrics}/**"]
           allow: [hopwire/client, hopwire/internal/base/plural, hopwire/internal/bridge$,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
-            hopwire/internal/manage, hopwire/openwire/primitive]
+            hopwire/internal/manage, hopwire/internal/web/mbean, hopwire/openwire/primitive]
+        java-remote: # it reads input before a login, and can reach nothing of the broker
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/java/{jmxremote,rmi,serial}/**"]
+          allow: [hopwire/internal/java/properties, hopwire/internal/java/serial,
+            hopwire/openwire/primitive]
+        jmx:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/web/jmx/**"]
+          allow: [hopwire/internal/domain/message, hopwire/internal/java/rmi,
+            hopwire/internal/java/serial, hopwire/internal/manage, hopwire/internal/web/mbean]
         console:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/console/**"]

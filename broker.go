@@ -31,6 +31,9 @@ func (b *Broker) Connectors() []Connector { return b.impl.Connectors() }
 // metrics are below them. There are none unless Options.HTTP asks for them.
 func (b *Broker) HTTPURLs() []string { return b.impl.HTTPURLs() }
 
+// JMXURL returns the service URL of the JMX port, or "" unless Options.JMX asks for one.
+func (b *Broker) JMXURL() string { return b.impl.JMXURL() }
+
 // DataFolder returns the store's directory, or "" if the broker has no store.
 func (b *Broker) DataFolder() string { return b.impl.DataFolder() }
 

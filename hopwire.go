@@ -74,6 +74,8 @@ type Options struct {
 	// HTTP serves the console, the API and the metrics. By default no HTTP port is opened, even if the
 	// file imports jetty.xml.
 	HTTP HTTPOptions
+	// JMX serves ActiveMQ's MBeans over RMI. By default no JMX port is opened, whatever the file says.
+	JMX JMXOptions
 
 	// Position is the broker's index among those of its process. Status reports it.
 	Position int
@@ -89,6 +91,10 @@ type Options struct {
 // HTTPOptions say where and to whom a broker serves HTTP. Its fields are the --http flags of
 // hopwire start. For example, HTTPOptions{Address: "127.0.0.1:0"} opens a free local port.
 type HTTPOptions = server.HTTPOptions
+
+// JMXOptions say where and to whom a broker serves JMX. Its fields are the --jmx flags of hopwire
+// start.
+type JMXOptions = server.JMXOptions
 
 // Embed starts a broker without a configuration file, for a program or a test. It keeps its
 // messages in memory and has ActiveMQ's default settings and a scheduler, but no bridge, port or

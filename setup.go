@@ -68,6 +68,9 @@ func (s *Setup) Connectors() []Connector { return s.impl.Connectors() }
 // HTTPURLs returns the addresses at which the broker will serve HTTP.
 func (s *Setup) HTTPURLs() []string { return s.impl.HTTPURLs() }
 
+// JMXURL returns the service URL at which the broker will serve JMX, or "".
+func (s *Setup) JMXURL() string { return s.impl.JMXURL() }
+
 // Bridges returns the bridges that the broker will have at its start. State is "" for a bridge that
 // will connect, and otherwise says why it will not. If a bridge has several addresses, URI is the
 // first in the file.

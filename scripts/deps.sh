@@ -257,7 +257,7 @@ from_debian_and_maven() {
   jars spring-boot "Spring Boot" examples
   jars frameworks "Camel and Atomikos"
   jars jolokia "Jolokia's agent and client"
-  jars jmx-agents "the JMX agents of Datadog and OpenTelemetry"
+  jars jmx-agents "the JMX agents of Datadog, Prometheus and OpenTelemetry"
   keycloak
 }
 

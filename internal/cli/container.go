@@ -122,6 +122,9 @@ func (c *containerCommand) configure(s *command.Streams) error {
 	if err := c.configureHTTP(e); err != nil {
 		return err
 	}
+	if err := c.configureJMX(e); err != nil {
+		return err
+	}
 	for _, line := range e.Notes {
 		terminal.Fprintln(s.Out, line)
 	}
@@ -136,7 +139,7 @@ func (c *containerCommand) configureHTTP(e *container.Environment) error {
 		f.HTTP = new(container.HTTPAddress)
 	}
 	switch {
-	case f.HTTP != nil && strings.EqualFold(*f.HTTP, "off"), ownServer && !e.HasWebUsers():
+	case f.isHTTPOff(), ownServer && !e.HasWebUsers():
 		return nil
 	case f.Users != "":
 		if e.HasWebUsers() {
@@ -157,6 +160,25 @@ func (c *containerCommand) configureHTTP(e *container.Environment) error {
 		f.Users, err = e.WriteWebUsers(dir)
 	}
 	return err
+}
+
+// configureJMX gives the JMX port the user of the variables. They alone open no port.
+func (c *containerCommand) configureJMX(e *container.Environment) error {
+	const noEffect = "ACTIVEMQ_JMX_USER and ACTIVEMQ_JMX_PASSWORD have no effect: "
+	switch f := &c.Start.jmxFlags; {
+	case !e.HasJMXUser():
+	case !f.servesJMX():
+		e.Notes = append(e.Notes, noEffect+"there is no JMX port; set HOPWIRE_JMX=0.0.0.0:1099")
+	case f.JMXPassword != "":
+		e.Notes = append(e.Notes, noEffect+"the JMX port's users are those of "+f.JMXPassword)
+	default:
+		dir, err := control.PrivateDir("container")
+		if err == nil {
+			f.JMXPassword, f.JMXAccess, err = e.WriteJMXUser(dir)
+		}
+		return err
+	}
+	return nil
 }
 
 // handOverIfScaledIn empties the stopped broker if its pod will not come back.

@@ -45,6 +45,7 @@ type startCommand struct {
 	Trace                int  `placeholder:"N" help:"Record one message in N for hopwire trace."`
 
 	httpFlags     `embed:""`
+	jmxFlags      `embed:""`
 	logging.Flags `embed:""`
 
 	// These are set by hopwire container.
@@ -78,6 +79,12 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 	manager := &serviceManager{log: log.Logger, up: make([]bool, count)}
 	options := c.options(log.Logger)
 	if options.HTTP, err = c.httpOptions(len(c.Files)); err != nil {
+		return err
+	}
+	if c.isHTTPOff() && !c.servesJMX() {
+		options.HTTP = hopwire.HTTPOptions{} // no port needs the users, so they are not even read
+	}
+	if options.JMX, err = c.jmxOptions(len(c.Files)); err != nil {
 		return err
 	}
 	var setups []*hopwire.Setup
@@ -115,7 +122,10 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 	}
 	terminal.Fprintln(s.Out, about())
 	c.printUnused(s.Out, setups)
-	c.printUnusedHTTP(s.Out, setups)
+	if !c.servesJMX() { // the JMX port may use the users and the key store
+		c.printUnusedHTTP(s.Out, setups)
+	}
+	c.printUnusedJMX(s.Out)
 	if c.afterSetup != nil {
 		c.afterSetup(setups[0])
 	}
@@ -125,7 +135,7 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 	return c.runBrokers(ctx, s.Out, setups, manager, log.Release)
 }
 
-// options converts the flags, except those for HTTP.
+// options converts the flags, except those for HTTP and JMX.
 func (c *startCommand) options(log *slog.Logger) hopwire.Options {
 	return hopwire.Options{
 		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,

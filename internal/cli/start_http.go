@@ -66,13 +66,17 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	case f.HTTP == nil:
 	case *f.HTTP == "":
 		return o, command.UsageError("--http is empty; give an address, or off")
-	case strings.EqualFold(*f.HTTP, "off"):
-		return hopwire.HTTPOptions{}, nil
+	case f.isHTTPOff():
+		// No HTTP port opens, but the JMX port may use these.
+		return hopwire.HTTPOptions{Users: o.Users, Realm: o.Realm, StockPasswords: o.StockPasswords,
+			KeyStore: o.KeyStore, KeyStorePassword: o.KeyStorePassword, KeyFile: o.KeyFile}, nil
 	default:
 		o.Address = *f.HTTP
 	}
 	return o, nil
 }
+
+func (f *httpFlags) isHTTPOff() bool { return f.HTTP != nil && strings.EqualFold(*f.HTTP, "off") }
 
 // printUnusedHTTP reports flags for a port that no broker has.
 func (f *httpFlags) printUnusedHTTP(out io.Writer, setups []*hopwire.Setup) {

@@ -51,6 +51,7 @@ type endpoints interface {
 	Connectors() []hopwire.Connector
 	Bridges() []hopwire.Bridge
 	HTTPURLs() []string
+	JMXURL() string
 }
 
 // describe summarises a broker in a few lines.
@@ -66,6 +67,9 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 	}
 	for _, url := range b.HTTPURLs() {
 		terminal.Fprintf(&t, "  console   %s\n", url)
+	}
+	if url := b.JMXURL(); url != "" {
+		terminal.Fprintf(&t, "  jmx       %s\n", url)
 	}
 	if dir := setup.Folder(); dir != "" {
 		terminal.Fprintf(&t, "  store     %s\n", dir)

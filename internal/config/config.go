@@ -90,8 +90,9 @@ type Config struct {
 	Compat      int    // 5 or 6
 	CompatGiven bool   // false if Compat is the default
 	Brokers     []*Broker
-	Web         *Web     // nil if the file has no web server that can be served
-	WebRealm    *JAAS    // nil without Options.WebRealm
+	Web         *Web  // nil if the file has no web server that can be served
+	WebRealm    *JAAS // nil without Options.WebRealm
+	JMX         JMX
 	Notices     []Notice // in file order
 	// GuessedBase is set if the file uses ${activemq.base} and its value was guessed from a directory
 	// that is not called conf.
@@ -360,6 +361,7 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 		b.keepStoreWithoutJava(root, c.Broker())
 		b.addOtherKahaDBs(&c.Broker().Persistence)
 	}
+	c.JMX = jmxOf(java.Options.Properties())
 	b.reportJava()
 	b.warnNewer()
 	log.Sort(root.Pos.File)

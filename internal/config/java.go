@@ -18,6 +18,22 @@ import (
 // Heap is the limit that ActiveMQ's Java options put on its heap.
 type Heap = startscript.Heap
 
+// JMX has those of ActiveMQ's Java options that apply to a port which --jmx opens. Each may be "".
+type JMX struct {
+	Host                     string // by which clients reach the machine
+	PasswordFile, AccessFile string
+}
+
+func jmxOf(properties map[string]string) JMX {
+	const agent = "com.sun.management.jmxremote."
+	j := JMX{Host: properties["java.rmi.server.hostname"]}
+	if !strings.EqualFold(properties[agent+"authenticate"], "false") {
+		j.PasswordFile = properties[agent+"password.file"]
+		j.AccessFile = properties[agent+"access.file"]
+	}
+	return j
+}
+
 // directoryVariables has the variable that sets each directory's system property.
 var directoryVariables = map[string]string{"activemq.conf": "ACTIVEMQ_CONF",
 	"activemq.base": "ACTIVEMQ_BASE", "activemq.home": "ACTIVEMQ_HOME",

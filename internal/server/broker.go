@@ -76,6 +76,7 @@ type Broker struct {
 	identities identities
 	control    *control.Server
 	http       *httpPort
+	jmx        *jmxPort
 	stopping   chan string   // receives the reason for a stop
 	transfer   chan string   // receives the member to which an operator hands over
 	failed     chan error    // receives the first failure of the store or the temp store
@@ -155,7 +156,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	return b, nil
 }
 
-// start opens the HTTP port, waits for the store, and then opens the other ports.
+// start opens the HTTP and JMX ports, waits for the store, and then opens the other ports.
 func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	c, fatal := b.config, b.onFatal()
 	slave := newSlave(ctx, s, controlSubject{b}.Stop)
@@ -183,12 +184,16 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
+	if b.jmx, err = s.openJMX(b, slave); err != nil {
+		b.http.close()
+		return slave.end(err)
+	}
 	historyCopied := b.copyHistory(slave)
 	stopFollowing := b.reloader.followAsSlave(slave)
 	st, id, err := s.openStore(slave, c, b.keys, fatal, b.fence.Release)
 	stopFollowing()
 	if err != nil {
-		b.http.close()
+		b.closeManagementPorts()
 		awaitLastCopy(historyCopied)
 		return err
 	}
@@ -196,7 +201,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	b.tempStore = s.openTempStore(c, fatal)
 	b.started, b.history = time.Now(), b.newRecording(slave.sawMaster, historyCopied)
 	if err := b.assemble(st, id, fatal); err != nil {
-		b.http.close()
+		b.closeManagementPorts()
 		return errors.Join(err, st.Close())
 	}
 	if err := b.open(); err != nil {
@@ -212,6 +217,11 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 		return nil
 	})
 	return nil
+}
+
+func (b *Broker) closeManagementPorts() {
+	b.jmx.close()
+	b.http.close()
 }
 
 // assemble creates the loop, the core and the bridges on an open store. Nothing runs yet.
@@ -324,6 +334,9 @@ func (b *Broker) open() error {
 	if err := b.http.takeOver(controlSubject{b}); err != nil {
 		return err
 	}
+	if err := b.jmx.takeOver(b); err != nil {
+		return err
+	}
 	b.group.Go("key stores", b.keys.Watch)
 	b.group.Go("limits", b.sampleUsage)
 	if b.timedStore.directory != nil {
@@ -341,6 +354,7 @@ func (b *Broker) open() error {
 	b.relay.serve(b.listeners)
 	inProcess.Start()
 	b.http.markReady()
+	b.jmx.markReady()
 	return nil
 }
 

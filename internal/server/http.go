@@ -29,13 +29,12 @@ const withoutHTTP = "; the broker runs without its console, API and metrics"
 // httpPort is a broker's HTTP server. It opens before the store, so that it answers probes while
 // the broker waits as a slave. It is nil if the broker serves no HTTP.
 type httpPort struct {
-	asked     *HTTPOptions
-	plan      *config.Web
-	options   web.Options
-	cancel    context.CancelFunc // ends logins that wait for a directory
-	server    *web.Server        // nil while the ports are not open
-	ready     atomic.Bool
-	uncounted atomic.Int32 // refused logins that wait for the loop
+	asked   *HTTPOptions
+	plan    *config.Web
+	options web.Options
+	cancel  context.CancelFunc // ends logins that wait for a directory
+	server  *web.Server        // nil while the ports are not open
+	refusals
 }
 
 // checkHTTP returns the warnings about HTTP. If the options ask for something that cannot be
@@ -78,7 +77,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		NoClients: func() string { return h.noClients(b, waiting) },
 		NotJoined: func() string { return h.notJoined(b, waiting) }}
 	h.options.OnRefusedLogin = func(reason message.Reason, address, user, why string) {
-		h.countRefusal(b, failure.Failure{Reason: reason, Text: why,
+		h.count(b, failure.Failure{Reason: reason, Text: why,
 			Client: event.Client{Protocol: "HTTP", User: user, Address: address}})
 	}
 	for _, p := range plan.Ports {
@@ -94,7 +93,9 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		h.options.Files = &web.Files{Roles: f.Roles,
 			Options: fileserver.Options{Dir: f.Dir, MaxBytes: o.FileServerLimit, Free: disk.Free}}
 	}
-	h.setUpLogin()
+	var ctx context.Context
+	ctx, h.cancel = context.WithCancel(context.Background())
+	h.options.Login = webLogin(ctx, plan, o)
 	// The master may have the port as well as the store. takeOver tries again. Whether a database
 	// has a master is not known yet.
 	if err := h.listen(waiting); err != nil && o.Address != "" && s.Database() == "" && !s.InUse() {
@@ -104,31 +105,38 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	return h, nil
 }
 
-// countRefusal passes a failure to the core. A flood must not fill the queue of a loop that hangs.
-func (h *httpPort) countRefusal(b *Broker, f failure.Failure) {
+// refusals counts the refused logins of a management port.
+type refusals struct {
+	ready     atomic.Bool  // the broker has started
+	uncounted atomic.Int32 // refused logins that wait for the loop
+}
+
+// count passes a failure to the core. A flood must not fill the queue of a loop that hangs.
+func (r *refusals) count(b *Broker, f failure.Failure) {
 	const maxUncounted = 100
-	if !h.ready.Load() || h.uncounted.Load() >= maxUncounted {
+	if !r.ready.Load() || r.uncounted.Load() >= maxUncounted {
 		return
 	}
-	h.uncounted.Add(1)
+	r.uncounted.Add(1)
 	b.loop.Post(func() {
-		h.uncounted.Add(-1)
+		r.uncounted.Add(-1)
 		b.core.Fail(f)
 	})
 }
 
-func (h *httpPort) setUpLogin() {
-	ctx, cancel := context.WithCancel(context.Background())
-	h.cancel = cancel
-	if !h.plan.HasLogin() {
-		return
+// webLogin returns the login of a plan's users, or nil if it has none. ctx ends the logins that
+// wait for a directory.
+func webLogin(ctx context.Context, plan *config.Web, o *HTTPOptions) *web.Login {
+	if !plan.HasLogin() {
+		return nil
 	}
-	h.options.Login = &web.Login{Users: settings.UsersFile(h.plan.Users), Admins: h.plan.Admins,
-		Readers: h.plan.Readers, StockPasswords: h.asked.StockPasswords}
-	if h.plan.JAAS != nil {
-		realm := settings.JAAS(ctx, h.plan.JAAS)
-		h.options.Login.Users, h.options.Login.SignOn = realm, realm.SignOn()
+	login := &web.Login{Users: settings.UsersFile(plan.Users), Admins: plan.Admins,
+		Readers: plan.Readers, StockPasswords: o.StockPasswords}
+	if plan.JAAS != nil {
+		realm := settings.JAAS(ctx, plan.JAAS)
+		login.Users, login.SignOn = realm, realm.SignOn()
 	}
+	return login
 }
 
 // notReady says why a broker does not serve clients. It names no path or process, because probes

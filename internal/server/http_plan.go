@@ -89,18 +89,7 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 	if _, err := operate.ParseConsoleURL(o.PublicURL); err != nil && o.PublicURL != "" {
 		return nil, nil, fmt.Errorf("%w: --http-public-url: %w", ErrRefused, err)
 	}
-	plan = &config.Web{}
-	if file := s.config.Web; o.FromFile && file != nil {
-		*plan = *file
-	}
-	if o.Users != "" {
-		plan.Users, plan.JAAS = o.Users, nil
-		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{web.AnyRole}
-	}
-	if o.Realm != "" {
-		plan.Users, plan.JAAS = "", s.config.WebRealm
-		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{"viewer", "viewers"}
-	}
+	plan = s.httpUsers()
 	if o.FileServer != "" {
 		files := *cmp.Or(plan.Files, &config.WebFiles{})
 		files.Dir, plan.Files = o.FileServer, &files
@@ -145,6 +134,24 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 	return plan, warnings, nil
 }
 
+// httpUsers returns a copy of the file's web server, with the users that the options name.
+func (s *Setup) httpUsers() *config.Web {
+	o := &s.options.HTTP
+	plan := &config.Web{}
+	if file := s.config.Web; o.FromFile && file != nil {
+		*plan = *file
+	}
+	if o.Users != "" {
+		plan.Users, plan.JAAS = o.Users, nil
+		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{web.AnyRole}
+	}
+	if o.Realm != "" {
+		plan.Users, plan.JAAS = "", s.config.WebRealm
+		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{"viewer", "viewers"}
+	}
+	return plan
+}
+
 // isIn reports whether a file exists directly in dir, by whichever path.
 func isIn(dir, file string) bool {
 	inDir, errInDir := os.Stat(filepath.Join(dir, filepath.Base(file)))
@@ -182,24 +189,30 @@ func (s *Setup) httpPort(plan *config.Web) (config.WebPort, error) {
 }
 
 func parseHTTPAddress(text string) (p config.WebPort, secure bool, err error) {
+	p, scheme, ok := parseAddress(text, defaultHTTPPort)
+	if !ok || scheme != "" && scheme != "http" && scheme != "https" {
+		return p, false, errors.New("write PORT, HOST:PORT, https://HOST:PORT or off")
+	}
+	return p, scheme == "https", nil
+}
+
+// parseAddress parses PORT, which is on loopback, or [SCHEME://]HOST[:PORT].
+func parseAddress(text string, defaultPort int) (p config.WebPort, scheme string, ok bool) {
 	if strings.Trim(text, "0123456789") == "" {
 		text = loopback + ":" + text
 	} else if ip, err := netip.ParseAddr(text); err == nil && ip.Is6() {
 		text = "[" + text + "]"
 	}
 	if !strings.Contains(text, "://") {
-		text = "http://" + text
+		text = "//" + text
 	}
 	u, err := url.Parse(text)
-	if err == nil {
-		p.Host = u.Hostname()
-		p.Port, err = strconv.Atoi(cmp.Or(u.Port(), strconv.Itoa(defaultHTTPPort)))
+	if err != nil || u.Host == "" || u.User != nil || len(u.RequestURI()) > 1 {
+		return p, "", false
 	}
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
-		len(u.RequestURI()) > 1 {
-		return p, false, errors.New("write PORT, HOST:PORT, https://HOST:PORT or off")
-	}
-	return p, u.Scheme == "https", nil
+	p.Host = u.Hostname()
+	p.Port, err = strconv.Atoi(cmp.Or(u.Port(), strconv.Itoa(defaultPort)))
+	return p, u.Scheme, err == nil
 }
 
 // servedHTTP returns the plan, or nil if it has a mistake. Check reports that.

@@ -125,7 +125,8 @@ func (o *Options) describe() (text []byte) {
 		text = fmt.Appendf(text, "%s = %t\n", name, switches[name])
 	}
 	texts := map[string]string{"User": o.User, "HTTP.Address": h.Address, "HTTP.Users": h.Users,
-		"HTTP.Realm": h.Realm, "HTTP.KeyStore": h.KeyStore}
+		"HTTP.Realm": h.Realm, "HTTP.KeyStore": h.KeyStore, "JMX.Address": o.JMX.Address,
+		"JMX.PublicAddress": o.JMX.PublicAddress, "JMX.PasswordFile": o.JMX.PasswordFile}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		text = fmt.Appendf(text, "%s = %q\n", name, texts[name])
 	}

@@ -48,6 +48,7 @@ type Options struct {
 	OpenTelemetry        bool
 	User, Password       string
 	HTTP                 HTTPOptions
+	JMX                  JMXOptions
 	Position             int
 	Log                  *slog.Logger
 	OnWait               func(line string)
@@ -115,6 +116,7 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 		return nil, err
 	}
 	o.HTTP.correctNotices(c)
+	o.JMX.correctNotices(c)
 	if err := settings.Check(c.Broker(), c.Compat); err != nil {
 		return nil, err
 	}
@@ -273,7 +275,13 @@ func (s *Setup) Check() (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(warnings, s.options.loginWarnings(c), more), nil
+	aboutJMX, err := s.checkJMX()
+	if err != nil {
+		return nil, err
+	}
+	// Both ports may have the same users, and so the same warnings.
+	aboutJMX = slices.DeleteFunc(aboutJMX, func(w string) bool { return slices.Contains(more, w) })
+	return slices.Concat(warnings, s.options.loginWarnings(c), more, aboutJMX), nil
 }
 
 // Content says with which messages the broker would start; see configcheck.Content.

@@ -136,7 +136,7 @@ func (b *Broker) shutdown(cause error) error {
 		timeout = failedTimeout
 	}
 	errs := []error{cause, b.group.Wait(), within(timeout, b.committer.Close)}
-	b.http.close() // before the store, because a slave on this machine may need the port
+	b.closeManagementPorts() // before the store, because a slave on this machine may need them
 	b.loops.Stop()
 	errs = append(errs, b.loops.Wait())
 	// Also before the store: a slave that finds the temp store locked runs without one.

@@ -16,6 +16,8 @@
 //
 // The file server has its own roles and slots, and also takes a login in the path (files.go).
 //
+// The JMX port is a server of its own, with the same rules for logins and connections (jmx.go).
+//
 // The views do not check rights. A request that may change nothing has a context of
 // manage.ReadOnly, in which the model refuses changes. That covers the read-only role, and the GET
 // requests that change something, such as Jolokia's exec.

@@ -105,7 +105,7 @@ func TestSendsThatWaitForOneQueueDoNotKeepOutOthers(t *testing.T) {
 func TestARemovedUserIsLockedOutWhenTheCacheExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "users")
-		logins := newLogins(t.Context(), &Login{Users: settings.UsersFile(file)},
+		logins := newLogins(t.Context(), &Login{Users: settings.UsersFile(file)}, "HTTP",
 			slog.New(slog.DiscardHandler))
 		accepts := func(users, password string) bool {
 			if err := os.WriteFile(file, []byte(users), 0o600); err != nil {
@@ -146,7 +146,8 @@ func TestALongRequestEndsWithItsLogin(t *testing.T) {
 			}
 			write("ann: a, admin")
 			s := &Server{logins: newLogins(t.Context(), &Login{Users: settings.UsersFile(file),
-				Admins: []string{"admin"}, Readers: []string{"user"}}, slog.New(slog.DiscardHandler))}
+				Admins: []string{"admin"}, Readers: []string{"user"}}, "HTTP",
+				slog.New(slog.DiscardHandler))}
 			endless := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				<-r.Context().Done()
 			})

@@ -153,16 +153,23 @@ func (s *Server) admit(r *http.Request, l *logins,
 
 // reportRefusedLogin leaves out a request without credentials, with which many clients begin.
 func (s *Server) reportRefusedLogin(r *http.Request, x *refusal) {
-	if s.options.OnRefusedLogin == nil || r.Header.Get("Authorization") == "" {
+	if r.Header.Get("Authorization") != "" {
+		user, _, _ := r.BasicAuth()
+		x.report(s.options.OnRefusedLogin, r.RemoteAddr, user)
+	}
+}
+
+// report passes a refused login to an Options.OnRefusedLogin, which may be nil.
+func (x *refusal) report(to func(message.Reason, string, string, string), address, user string) {
+	if to == nil {
 		return
 	}
-	user, _, _ := r.BasicAuth()
 	reason, why := message.LoginRefused, x.detail
 	if x.cause != nil {
 		reason = cmp.Or(message.ReasonOf(x.cause), message.LoginUnavailable)
 		why = access.Explain(x.cause)
 	}
-	s.options.OnRefusedLogin(reason, r.RemoteAddr, fmt.Sprintf("%.200s", access.ShownName(user)), why)
+	to(reason, address, fmt.Sprintf("%.200s", access.ShownName(user)), why)
 }
 
 // logins checks the credentials of requests.
@@ -174,9 +181,11 @@ type logins struct {
 	signOn    *signOn // nil without single sign-on
 }
 
-func newLogins(ctx context.Context, l *Login, log *slog.Logger) *logins {
+// newLogins takes the name of the port, HTTP or JMX, for its texts.
+func newLogins(ctx context.Context, l *Login, port string, log *slog.Logger) *logins {
 	// The cache is behind the throttle. In front of it, it would confirm guesses without delay.
-	cache := &loginCache{next: l.Users, log: log, salt: rand.Text(), known: map[digest]cached{}}
+	cache := &loginCache{next: l.Users, port: port, log: log, salt: rand.Text(),
+		known: map[digest]cached{}}
 	return &logins{Login: l, throttled: throttle.New(ctx, cache), cache: cache}
 }
 
@@ -212,13 +221,23 @@ func (l *logins) credentialsOf(r *http.Request) credentials {
 
 // check returns the session of a request. local says whether it comes from this machine.
 func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
-	unauthorized := func(detail string) (api.Session, *refusal) {
-		return api.Session{}, &refusal{status: http.StatusUnauthorized, detail: detail}
-	}
 	login, given := l.credentialsOf(r)()
 	if !given {
-		return unauthorized("a user name and password are required")
+		return unauthorized(credentialsRequired)
 	}
+	session, refused := l.checkLogin(login, local)
+	session.SingleSignOn = l.signOn != nil && r.Header.Get("Authorization") == ""
+	return session, refused
+}
+
+const credentialsRequired = "a user name and password are required"
+
+func unauthorized(detail string) (api.Session, *refusal) {
+	return api.Session{}, &refusal{status: http.StatusUnauthorized, detail: detail}
+}
+
+// checkLogin is like check for credentials that have been given.
+func (l *logins) checkLogin(login access.Login, local bool) (api.Session, *refusal) {
 	strict := !local && !l.StockPasswords
 	// Before the check, so that the answer does not reveal whether the password is in use.
 	if strict && jetty.IsStock(login.UserName, login.Password) {
@@ -234,9 +253,7 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 	case err != nil, p.Guest && strict:
 		return unauthorized("the user name or password is wrong")
 	}
-	session, refused := l.sessionOf(p)
-	session.SingleSignOn = l.signOn != nil && r.Header.Get("Authorization") == ""
-	return session, refused
+	return l.sessionOf(p)
 }
 
 // sessionOf returns the session of a user whose password is right.
@@ -250,8 +267,8 @@ func (l *logins) sessionOf(p message.Principal) (api.Session, *refusal) {
 		})
 	}
 	if !has(l.Admins) && !has(l.Readers) {
-		return api.Session{}, forbidden("user %.100q has no role that may use the HTTP port; %s", p.User,
-			rolesOf(p))
+		return api.Session{}, forbidden("user %.100q has no role that may use the %s port; %s", p.User,
+			l.cache.port, rolesOf(p))
 	}
 	return api.Session{User: p.User, ReadOnly: !has(l.Admins), Login: true}, nil
 }
@@ -333,6 +350,7 @@ type cached struct {
 // loginCache remembers successful logins, and logs failed ones.
 type loginCache struct {
 	next access.Authenticator
+	port string // HTTP or JMX
 	log  *slog.Logger
 	salt string
 
@@ -356,7 +374,7 @@ func (c *loginCache) logFailure(address, why string, unthrottled bool) {
 	}
 	c.mu.Unlock()
 	if !skip {
-		c.log.Warn("HTTP login failed", "address", address, "error", fmt.Sprintf("%.500s", why))
+		c.log.Warn(c.port+" login failed", "address", address, "error", fmt.Sprintf("%.500s", why))
 	}
 }
 

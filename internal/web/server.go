@@ -27,7 +27,7 @@ import (
 // Port is an address to listen on.
 type Port struct {
 	Address string           // HOST:PORT
-	Keys    tlsconfig.Source // nil for plain HTTP
+	Keys    tlsconfig.Source // nil without TLS
 	TLS     tlsconfig.Options
 }
 
@@ -94,7 +94,7 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: requestTimeout, IdleTimeout: idleTimeout,
 		ErrorLog: log.New(errorLog{o.Log}, "", 0), ConnContext: withConn}
 	if o.Login != nil {
-		s.logins = newLogins(s.group.Context(), o.Login, o.Log)
+		s.logins = newLogins(s.group.Context(), o.Login, "HTTP", o.Log)
 		s.logins.signOn = newSignOn(s.group.Context(), s.logins, o.PublicURL)
 	}
 	var listeners []net.Listener
@@ -125,15 +125,30 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) listen(p Port, open *connections) (net.Listener, error) {
-	l, err := net.Listen("tcp", p.Address)
+func listenTCP(address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		if err = e.Err; errors.Unwrap(err) != nil {
 			err = errors.Unwrap(err)
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot listen on %s: %w", p.Address, err)
+		return nil, fmt.Errorf("cannot listen on %s: %w", address, err)
+	}
+	return l, nil
+}
+
+// tlsConfig returns a configuration that follows changes of the port's key store.
+func (p Port) tlsConfig() *tls.Config {
+	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		return tlsconfig.Server(p.Keys.Credentials(), p.TLS, "").Config, nil
+	}}
+}
+
+func (s *Server) listen(p Port, open *connections) (net.Listener, error) {
+	l, err := listenTCP(p.Address)
+	if err != nil {
+		return nil, err
 	}
 	host, _, _ := net.SplitHostPort(p.Address) // it has been listened on
 	_, port, _ := net.SplitHostPort(l.Addr().String())
@@ -143,10 +158,7 @@ func (s *Server) listen(p Port, open *connections) (net.Listener, error) {
 		return l, nil
 	}
 	s.urls = append(s.urls, "https://"+net.JoinHostPort(host, port)+"/")
-	return tls.NewListener(l, &tls.Config{
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			return tlsconfig.Server(p.Keys.Credentials(), p.TLS, "").Config, nil
-		}}), nil
+	return tls.NewListener(l, p.tlsConfig()), nil
 }
 
 // URLs returns the address of each port, with the actual port if that was 0.

@@ -19,7 +19,8 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// startPair starts ActiveMQ 6 with Jolokia's agent, and Hopwire, with the same configuration.
+// startPair starts ActiveMQ 6 with Jolokia's agent and a JMX port, and Hopwire, with the same
+// configuration.
 func startPair(t *testing.T) (activeMQ, hopwire *site) {
 	agents, _ := filepath.Glob(filepath.Join(need.Jolokia(t), "*-javaagent.jar"))
 	if len(agents) != 1 {
@@ -35,15 +36,16 @@ func startPair(t *testing.T) (activeMQ, hopwire *site) {
 <jobSchedulerUsage><jobSchedulerUsage limit="100 mb"/></jobSchedulerUsage>
 </systemUsage></systemUsage>`)
 	}
-	port := broker.FreePort(t)
+	port, jmxPort := broker.FreePort(t), broker.FreePort(t)
 	b := broker.Start(t, broker.ActiveMQ6, broker.Options{Name: "a", Config: text(),
-		JVM: []string{fmt.Sprintf("-javaagent:%s=host=127.0.0.1,port=%d,agentContext=/api/jolokia,"+
-			"discoveryEnabled=false", agents[0], port)}})
-	activeMQ = &site{t: t, openWire: b.URL(), http: fmt.Sprint("http://127.0.0.1:", port)}
+		JVM: append(broker.JMXOptions(jmxPort), fmt.Sprintf("-javaagent:%s=host=127.0.0.1,port=%d,"+
+			"agentContext=/api/jolokia,discoveryEnabled=false", agents[0], port))})
+	activeMQ = &site{t: t, openWire: b.URL(), http: fmt.Sprint("http://127.0.0.1:", port),
+		jmx: broker.JMXURL(jmxPort)}
 	wait.For(t, wait.Timeout, "the agent's start", func() (string, bool) {
 		return b.Log(1000), b.LogHas("Jolokia: Agent", "started")
 	})
-	return activeMQ, startWith(t, text(), server.HTTPOptions{})
+	return activeMQ, startServing(t, text(), server.Options{JMX: anyJMXPort})
 }
 
 // furnish gives a broker one MBean of each kind.
@@ -104,7 +106,7 @@ var unequal = regexp.MustCompile(`^(` + strings.Join([]string{
 	`CurrentStatus`,      // ActiveMQ updates it only when an operation is called
 }, "|") + `)$`)
 
-func TestJolokiaAnswersAsOnActiveMQ(t *testing.T) {
+func TestJolokiaAndJMXAnswerAsOnActiveMQ(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	activeMQ, hopwire := startPair(t)
@@ -125,6 +127,7 @@ func TestJolokiaAnswersAsOnActiveMQ(t *testing.T) {
 			}
 		}
 	})
+	t.Run("JMX", func(t *testing.T) { compareJMX(t, activeMQ, hopwire) })
 }
 
 // beans returns the attributes of the MBeans by their normal names.

@@ -2,15 +2,19 @@ package monitoring
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"hopwire/client"
 	"hopwire/internal/server"
+	"hopwire/test/interop/broker"
 	"hopwire/test/kit/certs"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -18,35 +22,28 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// The agents take their settings from the manual. They run in a network that has only loopback, and
-// print their metrics.
+// The agents have the settings that they would have for ActiveMQ. They run in a network that has
+// only loopback.
 
 // agentSetup is a broker with three messages in ORDERS, and what an agent needs to read it.
 type agentSetup struct {
 	*site
-	agents  string // the directory of the agents' jars
-	adapter string // the class path of Jolokia's adapter
+	agents string // the directory of the agents' jars
 }
 
 // prepareAgent returns nil outside the sandbox, after the test has run inside it.
 func prepareAgent(t *testing.T) *agentSetup {
 	need.Soak(t)
-	agents, jolokia := need.JMXAgents(t), need.Jolokia(t)
+	agents := need.JMXAgents(t)
 	if _, entered := sandbox.Entered(t); !entered {
 		sandbox.Repeat(t, "")
 		return nil
 	}
-	s := startWith(t, configuration("a", "", ""),
-		server.HTTPOptions{Users: certs.File(t, "users", []byte("monitor: s3cret, user"))})
+	s := startServing(t, configuration("a", "", ""), server.Options{JMX: anyJMXPort,
+		HTTP: server.HTTPOptions{Users: certs.File(t, "users",
+			[]byte("monitor: s3cret, user\nann: s3cret, admin"))}})
 	s.connect("p").send(client.Queue("ORDERS"), 3)
-
-	// The class path has only the jars that the manual names.
-	var jars []string
-	for _, name := range regexp.MustCompile(`- /opt/jolokia/(\S+)\.jar`).
-		FindAllStringSubmatch(readFile(t, "docs/operating/monitoring.md"), -1) {
-		jars = append(jars, onlyFile(t, jolokia, name[1]+"-*.jar"))
-	}
-	return &agentSetup{s, agents, strings.Join(jars, ":")}
+	return &agentSetup{s, agents}
 }
 
 func onlyFile(t testing.TB, dir, pattern string) string {
@@ -56,16 +53,6 @@ func onlyFile(t testing.TB, dir, pattern string) string {
 		t.Fatalf("files %s in %s = %v, want one", pattern, dir, files)
 	}
 	return files[0]
-}
-
-// recipe returns the block of the manual that begins with a text, for the broker of the test.
-func (s *agentSetup) recipe(start string) string {
-	_, rest, found := strings.Cut(readFile(s.t, "docs/operating/monitoring.md"), "\n"+start)
-	if !found {
-		s.t.Fatalf("the manual has no block that begins with %q", start)
-	}
-	block, _, _ := strings.Cut(start+rest, "```")
-	return strings.ReplaceAll(block, "mq1:8161", strings.TrimPrefix(s.http, "http://"))
 }
 
 // expectOutput runs Java until its output matches all the patterns.
@@ -91,13 +78,14 @@ func (s *agentSetup) expectOutput(patterns []string, args ...string) {
 	})
 }
 
-func TestDatadogsJMXFetchReadsItsMetricsByTheRecipe(t *testing.T) {
+func TestDatadogsJMXFetchReadsItsMetrics(t *testing.T) {
 	s := prepareAgent(t)
 	if s == nil {
 		return
 	}
 	// The Agent would add these rules, from its ActiveMQ integration.
-	config := s.recipe("init_config:") + "    conf:\n"
+	config := "init_config:\ninstances:\n  - host: 127.0.0.1\n    port: " + jmxPort(s.site) +
+		"\n    user: monitor\n    password: s3cret\n    conf:\n"
 	want := []string{`queue\.queuesize\[[^\]]*destinationName:ORDERS[^\]]*\] - \d+ = 3\b`}
 	for _, bean := range []struct{ prefix, filter, attributes string }{
 		{"queue", "destinationType: Queue", `AverageEnqueueTime ConsumerCount DequeueCount
@@ -114,17 +102,21 @@ func TestDatadogsJMXFetchReadsItsMetricsByTheRecipe(t *testing.T) {
 	}
 	dir := t.TempDir()
 	must.OK(t, os.WriteFile(filepath.Join(dir, "activemq.yaml"), []byte(config), 0o600))
-	s.expectOutput(want, "-cp", onlyFile(t, s.agents, "jmxfetch-*.jar")+":"+s.adapter,
+	s.expectOutput(want, "-cp", onlyFile(t, s.agents, "jmxfetch-*.jar"),
 		"org.datadog.jmxfetch.App", "--conf_directory", dir, "--check", "activemq.yaml",
 		"--reporter", "console", "--check_period", "1000", "--log_level", "INFO", "collect")
 }
 
-func TestOpenTelemetrysJMXRulesReadTheirMetricsByTheRecipe(t *testing.T) {
+func TestOpenTelemetrysJMXRulesReadTheirMetrics(t *testing.T) {
 	s := prepareAgent(t)
 	if s == nil {
 		return
 	}
-	settings := certs.File(t, "scraper.properties", []byte(s.recipe("otel.jmx.service.url")))
+	settings := certs.File(t, "scraper.properties", []byte("otel.jmx.service.url="+s.jmx+`
+otel.jmx.username=monitor
+otel.jmx.password=s3cret
+otel.jmx.target.system=activemq
+otel.metrics.exporter=logging`))
 	want := []string{`name=activemq\.message\.queue\.size,.*"ORDERS".*value=3\b`}
 	for name := range strings.FieldsSeq(`producer.count consumer.count destination.memory.usage
 		destination.memory.limit destination.temp.utilization destination.temp.limit message.expired
@@ -137,5 +129,62 @@ func TestOpenTelemetrysJMXRulesReadTheirMetricsByTheRecipe(t *testing.T) {
 		"-Dotel.javaagent.configuration-file="+settings, "-Dotel.traces.exporter=none",
 		"-Dotel.logs.exporter=none", "-Dotel.metric.export.interval=1000",
 		"-Dotel.instrumentation.common.default-enabled=false", "-Dotel.jmx.enabled=true",
-		"-Dotel.instrumentation.jmx.enabled=true", "-cp", s.adapter, "testdata/Relay.java", settings)
+		"-Dotel.instrumentation.jmx.enabled=true", "testdata/Relay.java", settings)
+}
+
+func TestPrometheussJMXExporterReadsItsMetrics(t *testing.T) {
+	s := prepareAgent(t)
+	if s == nil {
+		return
+	}
+	address := fmt.Sprint("127.0.0.1:", broker.FreePort(t))
+	exporter := java(t, "-jar", onlyFile(t, s.agents, "jmx_prometheus_httpserver-*.jar"), address,
+		certs.File(t, "config.yaml", []byte("hostPort: 127.0.0.1:"+jmxPort(s.site)+
+			"\nusername: monitor\npassword: s3cret\n")))
+	must.OK(t, exporter.Start())
+	t.Cleanup(func() { _ = exporter.Wait() }) // the end of the test kills it
+	var metrics []byte
+	wait.For(t, wait.Timeout, "the exporter answers", func() (string, bool) {
+		response, err := http.Get("http://" + address + "/metrics")
+		if err == nil {
+			defer response.Body.Close()
+			metrics, err = io.ReadAll(response.Body)
+		}
+		return fmt.Sprint(err), err == nil
+	})
+	for _, want := range []string{`_QueueSize\{[^}]*destinationName="ORDERS"[^}]*\} 3\.0`,
+		`_TotalMessageCount\{.*\} 3\.0`, `java_lang_Memory_HeapMemoryUsage_used \d`,
+		`jmx_scrape_error 0\.0`} {
+		if !regexp.MustCompile(want).Match(metrics) {
+			t.Errorf("no %s in\n%.6000s", want, metrics)
+		}
+	}
+}
+
+func TestActiveMQsCommandsWorkOverJMX(t *testing.T) {
+	s := prepareAgent(t)
+	if s == nil {
+		return
+	}
+	for _, tt := range []struct{ command, want string }{
+		{"list", `brokerName = a`},
+		{"bstat", `(?s)TotalMessageCount = 3.*destinationName = ORDERS|ORDERS.*TotalMessageCount = 3`},
+		{"dstat queues", `ORDERS +3 +0 +0 +3 +0`},
+		{"query -QQueue=ORDERS --view QueueSize", `QueueSize = 3`},
+		{"purge --msgsel n=1 ORDERS", `Removed: 1 `},
+		{"purge ORDERS", `Purging all messages in queue: ORDERS`},
+		{"dstat queues", `ORDERS +0 +0 +0 +3 +3`},
+		{"stop a", `Stopping broker: a`},
+	} {
+		words := strings.Fields(tt.command)
+		out, err := java(t, slices.Concat([]string{"-cp", filepath.Join(need.ActiveMQ6(t), "*"),
+			"org.apache.activemq.console.command.ShellCommand", words[0], "--jmxurl", s.jmx,
+			"--jmxuser", "ann", "--jmxpassword", "s3cret"}, words[1:])...).CombinedOutput()
+		if err != nil || !regexp.MustCompile(tt.want).Match(out) {
+			t.Errorf("%s ended with %v and printed\n%s\nwant %s", tt.command, err, out, tt.want)
+		}
+	}
+	wait.For(t, wait.Timeout, "the broker stops", func() (string, bool) {
+		return s.log.String(), strings.Contains(s.log.String(), "requested over JMX")
+	})
 }

@@ -29,7 +29,7 @@ func memberOf(t *testing.T, count int) (text string, addresses []string) {
 func lonelyMember(t *testing.T) scrape {
 	text, addresses := memberOf(t, 3)
 	s := &site{t: t, log: &wait.Output{}}
-	setup := load(t, text, t.TempDir(), server.HTTPOptions{}, s.log)
+	setup := load(t, text, t.TempDir(), server.Options{}, s.log)
 	running := rungroup.New(t.Context())
 	running.Go("member", func(ctx context.Context) error {
 		_, err := setup.Open(ctx)

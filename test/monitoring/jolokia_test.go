@@ -360,7 +360,7 @@ func TestASlaveSaysThatItIsOne(t *testing.T) {
 	text := strings.ReplaceAll(configuration("a", "", ""), "{data}", t.TempDir())
 	startWith(t, text, server.HTTPOptions{}).expect(read(brokerBean, "Slave"), "false")
 	log := &wait.Output{}
-	setup := load(t, text, "", server.HTTPOptions{}, log)
+	setup := load(t, text, "", server.Options{}, log)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { _, err := setup.Start(ctx); ended <- err }()

@@ -26,6 +26,7 @@ const (
 type site struct {
 	t              testing.TB
 	openWire, http string
+	jmx            string // the URL, or ""
 	user, password string
 	log            *wait.Output
 	httpClient     http.Client
@@ -52,14 +53,20 @@ func start(t testing.TB, elements string) *site {
 	return startWith(t, configuration("a", inMemory, elements), server.HTTPOptions{Messages: true})
 }
 
-func load(t testing.TB, text, data string, o server.HTTPOptions, log io.Writer) *server.Setup {
+func load(t testing.TB, text, data string, o server.Options, log io.Writer) *server.Setup {
 	t.Helper()
-	o.Address = "127.0.0.1:0"
+	o.HTTP.Address = "127.0.0.1:0"
 	return inproc.Parse(t, strings.NewReplacer("{port}", "0", "{data}", data).Replace(text),
-		server.Options{Compat: 6, HTTP: o, Log: inproc.Log(log)})
+		server.Options{Compat: 6, HTTP: o.HTTP, JMX: o.JMX, Log: inproc.Log(log)})
 }
 
 func startWith(t testing.TB, text string, o server.HTTPOptions) *site {
+	t.Helper()
+	return startServing(t, text, server.Options{HTTP: o})
+}
+
+// startServing uses the HTTP and the JMX of the options.
+func startServing(t testing.TB, text string, o server.Options) *site {
 	t.Helper()
 	log := &wait.Output{}
 	b := inproc.Run(t, load(t, text, t.TempDir(), o, log))
@@ -67,7 +74,7 @@ func startWith(t testing.TB, text string, o server.HTTPOptions) *site {
 	own := http.Client{Transport: &http.Transport{}}
 	t.Cleanup(own.CloseIdleConnections)
 	return &site{t: t, openWire: b.URL(), http: strings.TrimSuffix(b.HTTPURLs()[0], "/"), log: log,
-		httpClient: own}
+		httpClient: own, jmx: b.JMXURL()}
 }
 
 func bridgeTo(peer *site, attributes string) string {

@@ -149,6 +149,14 @@ var flagHelp = map[string]string{
 		" the console may pass a login. Default: http-peers.txt beside the configuration file.",
 	"httpURL": "The address by which the consoles of other brokers link to this one's, and to which" +
 		" single sign-on returns. Default: that of the port.",
+	"startJMX": "Serve JMX over RMI at PORT (on loopback), HOST:PORT or ssl://HOST:PORT. Any host" +
+		" but loopback needs users.",
+	"startJMXPublic": "The HOST or HOST:PORT at which JMX clients reach the port, as behind a" +
+		" container's port mapping.",
+	"startJMXPassword": "Take the JMX port's users from this jmx.password. Default: the file in" +
+		" ActiveMQ's Java options, or else the users of the HTTP port.",
+	"startJMXAccess": "The jmx.access with those users' permissions. Default: the file in ActiveMQ's" +
+		" Java options, or else the one beside the password file.",
 	"logFile": "Also write the log to this file, such as data/activemq.log, and rotate it.",
 	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other" +
 		" machines.",

@@ -18,6 +18,7 @@ import (
 
 	"hopwire/internal/config/startscript"
 	"hopwire/internal/java/jetty"
+	"hopwire/internal/java/jmxremote"
 )
 
 // DefaultBroker is the configuration of a container without a mounted file.
@@ -98,10 +99,6 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 	if err := e.readWebUser(get("ACTIVEMQ_WEB_USER")); err != nil {
 		return nil, err
 	}
-	if get("ACTIVEMQ_JMX_USER")+get("ACTIVEMQ_JMX_PASSWORD") != "" {
-		e.Notes = append(e.Notes, "ACTIVEMQ_JMX_USER and ACTIVEMQ_JMX_PASSWORD have no effect: there"+
-			" is no JMX port; use Jolokia on the console's port")
-	}
 	return e, nil
 }
 
@@ -155,4 +152,22 @@ func (e *Environment) WriteWebUsers(dir string) (string, error) {
 	}
 	path := filepath.Join(dir, "http-users")
 	return path, os.WriteFile(path, text, 0o600)
+}
+
+// HasJMXUser reports whether a variable for the user of the JMX port is set.
+func (e *Environment) HasJMXUser() bool {
+	return e.variable("ACTIVEMQ_JMX_USER")+e.variable("ACTIVEMQ_JMX_PASSWORD") != ""
+}
+
+// WriteJMXUser writes a private jmx.password and jmx.access to dir, and returns their paths.
+func (e *Environment) WriteJMXUser(dir string) (passwordFile, accessFile string, err error) {
+	name, password := e.variable("ACTIVEMQ_JMX_USER"), e.variable("ACTIVEMQ_JMX_PASSWORD")
+	if !webUserName().MatchString(name) || password == "" {
+		return "", "", errors.New("set ACTIVEMQ_JMX_PASSWORD, and ACTIVEMQ_JMX_USER to a name of up to" +
+			" 100 letters, digits and . _ - @")
+	}
+	passwordFile, accessFile = filepath.Join(dir, "jmx.password"), filepath.Join(dir, "jmx.access")
+	return passwordFile, accessFile, errors.Join(
+		os.WriteFile(passwordFile, []byte(name+" "+jmxremote.Hash(password)+"\n"), 0o600),
+		os.WriteFile(accessFile, []byte(name+" "+jmxremote.ReadWrite+"\n"), 0o600))
 }

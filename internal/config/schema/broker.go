@@ -46,11 +46,10 @@ var brokerElements = []*Element{
 	{Name: "jobSchedulerUsage", Doc: "the limit of scheduled messages",
 		Attributes: diskUsage("50 gb")},
 	{Name: "managementContext", Status: NoEffect, Open: true,
-		Doc: "JMX settings. Hopwire serves ActiveMQ's MBeans through Jolokia only",
+		Doc: "JMX settings. Hopwire opens a JMX port only with `hopwire start --jmx`",
 		Attributes: []Attribute{
-			missing("createConnector", Bool, "", unserved("no JMX port is opened, so JMX tools cannot "+
-				"connect over RMI", useJolokia)).without("false"),
-			missing("connectorPort", Int, "1099", harmless("it applies to the JMX port only")),
+			missing("createConnector", Bool, "", unserved(JMXPortClosed, useJMX)).without("false"),
+			missing("connectorPort", Int, "1099", harmless("the flag --jmx sets the port")),
 		}},
 	sslContext,
 	{Name: "taskRunnerFactory", Status: NoEffect, Open: true, Doc: "settings of Java threads"},
@@ -102,7 +101,7 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"if false, there is no store, and persistent messages stay in memory"),
 	attr("deleteAllMessagesOnStartup", Bool, "false", Supported,
 		"empties the store at start. As in ActiveMQ, scheduled messages stay"),
-	attr("useJmx", Bool, "true", NoEffect, "Jolokia is served whenever there is an HTTP port"),
+	attr("useJmx", Bool, "true", NoEffect, "the HTTP port and the JMX port always serve MBeans"),
 	attr("enableStatistics", Bool, "true", NoEffect, "counters are always on"),
 	attr("advisorySupport", Bool, "true", Supported,
 		"publishes advisory topics. Peers need them to learn of demand"),

@@ -6,11 +6,14 @@ type JavaGap struct {
 	Gap
 }
 
+// JMXPortClosed is the consequence of every setting that asks for a JMX port.
+const JMXPortClosed = "only the flag --jmx opens a JMX port, so JMX tools cannot connect without it"
+
 const (
-	noJMX = "there is no JMX port, so JConsole, JMX exporters and the activemq command cannot " +
-		"connect over RMI"
-	useJolokia = "use /metrics, or connect Datadog, OpenTelemetry and other JMX tools through " +
-		"/api/jolokia (docs/operating/monitoring.md#jmx-tools)"
+	useJMX = "start with --jmx PORT, or with --jmx 0.0.0.0:PORT for other machines " +
+		"(docs/operating/monitoring.md#jmx-tools)"
+	useOutside = "use /metrics or /api/jolokia, or run the agent outside the broker and start with " +
+		"--jmx PORT (docs/operating/monitoring.md#jmx-tools)"
 	ownTLS = "Hopwire's own rules for TLS apply"
 	seeTLS = "set enabledProtocols and enabledCipherSuites on the connectors " +
 		"(docs/security/tls.md)"
@@ -20,11 +23,11 @@ const (
 
 // JavaGaps are the options that change ActiveMQ's behaviour, and not Hopwire's.
 var JavaGaps = []JavaGap{
-	{"-Dcom.sun.management.jmxremote.port=", unserved(noJMX, useJolokia)},
-	{"-Dcom.sun.management.config.file=", unserved(noJMX, useJolokia)},
-	{"-Dorg.apache.activemq.broker.jmx.createConnector=", unserved(noJMX, useJolokia)},
+	{"-Dcom.sun.management.jmxremote.port=", unserved(JMXPortClosed, useJMX)},
+	{"-Dcom.sun.management.config.file=", unserved(JMXPortClosed, useJMX)},
+	{"-Dorg.apache.activemq.broker.jmx.createConnector=", unserved(JMXPortClosed, useJMX)},
 	{"-javaagent:", unserved("Hopwire cannot run Java code, so the agent's port or data are missing",
-		useJolokia)},
+		useOutside)},
 	{"-Dorg.apache.activemq.audit=", differs("there is no audit.log",
 		"look for the changes by operators in the broker's log")},
 	{"-Dorg.apache.activemq.default.directory.prefix=", differs(

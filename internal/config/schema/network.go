@@ -100,8 +100,8 @@ var connectorAttributes = []Attribute{
 		since(518),
 	attr("useBrokerNameAsIdSees", Bool, "true", NoEffect,
 		"ActiveMQ 5.17's spelling of useBrokerNamesAsIdSeed"),
-	attr("gcDestinationViews", Bool, "true", NoEffect, "there are no JMX views"),
-	attr("gcSweepTime", Millis, "60000", NoEffect, "there are no JMX views"),
+	attr("gcDestinationViews", Bool, "true", NoEffect, "a bridge's destinations have no MBeans"),
+	attr("gcSweepTime", Millis, "60000", NoEffect, "a bridge's destinations have no MBeans"),
 	attr("clientIdToken", Text, "_", Supported, "the separator in the bridge's client ids"),
 	attr("autoStart", Bool, "true", Supported,
 		"if false, the connector waits for hopwire connector start").since(518),
@@ -122,8 +122,8 @@ var connectorAttributes = []Attribute{
 		"the bridge; auto means if the connector has no lists").oneOf("auto", "true", "false").own(),
 	attr("adjustExpiration", Text, "later", Supported, "converts expiration times to the peer's "+
 		"clock: only if that makes them later, always, or never").oneOf("later", "always", "never").own(),
-	attr("objectName", Text, "", NoEffect, "there is no JMX"),
-	attr("connectorURI", Text, "", NoEffect, "there is no JMX"),
+	attr("objectName", Text, "", NoEffect, "it belongs to ActiveMQ's own MBean"),
+	attr("connectorURI", Text, "", NoEffect, "it belongs to ActiveMQ's own MBean"),
 }
 
 const (

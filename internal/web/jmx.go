@@ -1,0 +1,128 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"time"
+
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/web/jmx"
+)
+
+// JMXOptions configure a JMXServer.
+type JMXOptions struct {
+	Port Port
+	// Login checks users. If it is nil, only clients on this machine are served.
+	Login *Login
+	// ReadersCannotInvoke forbids all operations to those who may only read, as a jmx.access does.
+	ReadersCannotInvoke bool
+	// PublicHost and PublicPort are those of jmx.Options.
+	PublicHost string
+	PublicPort int
+	// OnRefusedLogin is that of Options.
+	OnRefusedLogin func(reason message.Reason, address, user, why string)
+	Log            *slog.Logger
+}
+
+// JMXServer serves one broker's MBeans over RMI. Its logins and its connections follow the rules of
+// the HTTP port.
+type JMXServer struct {
+	options  JMXOptions
+	listener net.Listener
+	group    *rungroup.Group
+	logins   *logins // nil without a login
+	jmx      *jmx.Server
+}
+
+// ListenJMX opens the port and serves subject until Close.
+func ListenJMX(subject operate.Subject, o JMXOptions) (*JMXServer, error) {
+	l, err := listenTCP(o.Port.Address)
+	if err != nil {
+		return nil, err
+	}
+	s := &JMXServer{options: o, listener: limitedListener{l, newConnections()},
+		group: rungroup.New(context.Background())}
+	if o.Login != nil {
+		s.logins = newLogins(s.group.Context(), o.Login, "JMX", o.Log)
+	}
+	var secure *tls.Config
+	if o.Port.Keys != nil {
+		secure = o.Port.tlsConfig()
+	}
+	s.jmx = jmx.New(subject, jmx.Options{Login: s.logIn, TLS: secure, PublicHost: o.PublicHost,
+		PublicPort: o.PublicPort, Log: o.Log})
+	s.group.Go("jmx", s.accept)
+	return s, nil
+}
+
+func (s *JMXServer) accept(ctx context.Context) error {
+	// Accepting fails while the process has no file descriptor left.
+	const pause = 100 * time.Millisecond
+	for ctx.Err() == nil {
+		socket, err := s.listener.Accept()
+		if err != nil {
+			_ = rungroup.Sleep(ctx, pause) // the loop checks ctx
+			continue
+		}
+		if !s.group.Go("jmx connection", func(ctx context.Context) error {
+			s.jmx.Serve(ctx, socket)
+			return nil
+		}) {
+			socket.Close()
+		}
+	}
+	return nil
+}
+
+func (s *JMXServer) logIn(user, password string, from netip.AddrPort) (jmx.Operator, error) {
+	isLocal := from.Addr().IsLoopback()
+	switch {
+	case s.logins == nil && isLocal:
+		return jmx.Operator{}, nil
+	case s.logins == nil:
+		return jmx.Operator{}, errors.New("without users, the broker serves only its own machine")
+	case user == "" && password == "":
+		return jmx.Operator{}, errors.New(credentialsRequired)
+	}
+	login := access.Login{UserName: user, Password: password, Host: from.Addr().String()}
+	session, refused := s.logins.checkLogin(login, isLocal)
+	if refused != nil {
+		refused.report(s.options.OnRefusedLogin, from.String(), user)
+		return jmx.Operator{}, errors.New(refused.detail)
+	}
+	current := func() (access.Login, bool) { return login, true }
+	return jmx.Operator{User: session.User, ReadOnly: session.ReadOnly,
+		NoOperations: session.ReadOnly && s.options.ReadersCannotInvoke,
+		Valid:        func() bool { return s.logins.stillAdmits(current, session) }}, nil
+}
+
+// JMXURL returns the URL that a JMX client needs for a port at HOST:PORT.
+func JMXURL(address string) string {
+	return fmt.Sprintf("service:jmx:rmi:///jndi/rmi://%s/%s", address, jmx.BoundName)
+}
+
+// URL returns the server's URL, with the actual port if that was 0.
+func (s *JMXServer) URL() string {
+	host, _, _ := net.SplitHostPort(s.options.Port.Address) // it has been listened on
+	_, port, _ := net.SplitHostPort(s.listener.Addr().String())
+	return JMXURL(net.JoinHostPort(cmp.Or(host, "0.0.0.0"), port))
+}
+
+// SetSubject replaces the subject, as when a slave takes over.
+func (s *JMXServer) SetSubject(subject operate.Subject) { s.jmx.SetSubject(subject) }
+
+// Close closes the port and its connections.
+func (s *JMXServer) Close() {
+	s.group.Stop()
+	s.listener.Close()
+	_ = s.group.Wait() // its goroutines return no error
+}
