@@ -139,6 +139,9 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 		"mode=replicated,replicas=4": "needs an odd number of replicas",
 		pairSet + "?password=x":      "has a password",
 
+		"jmx.enabled=true,image.tag=0.7.0": "image.tag from 0.8.0",
+		"jmx.enabled=true,ports.mqtt=1099": "needs the port 1099",
+
 		"relayClients=true": "needs the mode replicated",
 		"mode=replicated,relayClients=true,image.tag=0.5.0":            "image.tag from 0.6.0",
 		"electionTimeout=999":                                          "electionTimeout",
@@ -153,6 +156,30 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 		if out, err := helm(t, "template", "mq", chart, "--set", set); err == nil ||
 			!strings.Contains(string(out), want) {
 			t.Errorf("%s: %v\n%.500s\nwant an error with %q", set, err, out, want)
+		}
+	}
+}
+
+func TestThePodsServeJMXOnlyIfAsked(t *testing.T) {
+	t.Parallel()
+	const policy = ",networkPolicy.enabled=true,networkPolicy.console[0].ipBlock.cidr=10.0.0.0/8"
+	for set, want := range map[string][]string{
+		"mode=mesh" + policy: nil,
+		"jmx=null":           nil,
+		"jmx.enabled=true" + policy: {"--jmx=$(HOPWIRE_BIND):1099", "containerPort: 1099",
+			"targetPort: jmx", "- port: 1099"},
+		"jmx.enabled=true,tls.secretName=tls": {"--jmx=ssl://$(HOPWIRE_BIND):1099",
+			"--jmx-public-address=$(POD_NAME)." + name + "-pods."},
+		"jmx.enabled=true,jmx.publicHost=localhost": {"--jmx-public-address=localhost"},
+	} {
+		out, err := helm(t, "template", "mq", chart, "--set", set)
+		if err != nil || want == nil && strings.Contains(string(out), "jmx") {
+			t.Errorf("%s: %v\n%s", set, err, out)
+		}
+		for _, text := range want {
+			if !strings.Contains(string(out), text) {
+				t.Errorf("%s: no %s", set, text)
+			}
 		}
 	}
 }

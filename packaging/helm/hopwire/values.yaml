@@ -80,7 +80,8 @@ networkPolicy:
   enabled: false
   # More sources for the protocols, as in the "from" of a NetworkPolicy.
   clients: []
-  # The sources for port 8161, such as Prometheus. Probes and kubectl port-forward need none.
+  # The sources for the ports 8161 and 1099 (JMX), such as Prometheus. Probes and kubectl
+  # port-forward need none.
   console: []
   # The pods reach only each other, port 53, and for the cluster's API the ports 443 and 6443.
   restrictEgress: false
@@ -136,6 +137,14 @@ metrics:
     enabled: false
     interval: 30s
     labels: {}
+
+jmx:
+  # Serves JMX on port 1099 of each pod, to the users admin and metrics of the console. It needs an
+  # image from 0.8.0.
+  enabled: false
+  # The host that JMX clients are told to connect to, such as localhost for kubectl port-forward with
+  # TLS. The default is the address that a client has reached, or with TLS the pod's name.
+  publicHost: ""
 
 # Additions to activemq.xml. All but the attributes are XML.
 config:

@@ -79,6 +79,14 @@ HOPWIRE_CLIENT_PASSWORD_{{ sha256sum .name | trunc 16 | upper }}
 {{- if and .Values.relayClients (regexMatch "^v?0\\.[0-5]($|[^0-9])" (toString .Values.image.tag)) -}}
 {{- fail "relayClients needs an image.tag from 0.6.0" -}}
 {{- end -}}
+{{- if and (include "hopwire.servesJMX" .) (regexMatch "^v?0\\.[0-7]($|[^0-9])" (toString .Values.image.tag)) -}}
+{{- fail "jmx.enabled needs an image.tag from 0.8.0" -}}
+{{- end -}}
+{{- range $port := .Values.ports -}}
+{{- if and (include "hopwire.servesJMX" $) (eq (int $port) 1099) -}}
+{{- fail "jmx.enabled needs the port 1099; change it in ports" -}}
+{{- end -}}
+{{- end -}}
 {{- $users := list "mesh" .Values.auth.username -}}
 {{- range .Values.auth.users -}}
 {{- if has .name $users }}{{ fail (printf "auth.users: the name %s is taken; choose another" .name) }}{{ end -}}
@@ -110,4 +118,9 @@ HOPWIRE_CLIENT_PASSWORD_{{ sha256sum .name | trunc 16 | upper }}
 {{- fail "failover.url has a password; put it into failover.existingSecret" -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+
+{{/* An upgrade with --reuse-values may lack the value jmx. */}}
+{{- define "hopwire.servesJMX" -}}
+{{- if (.Values.jmx | default dict).enabled }}true{{ end -}}
 {{- end -}}

@@ -29,6 +29,9 @@ spec:
     - from: {{- toYaml . | nindent 8 }}
       ports:
         - port: 8161
+        {{- if include "hopwire.servesJMX" $ }}
+        - port: 1099
+        {{- end }}
     {{- end }}
     {{- if $peers }}
     - from:

@@ -46,6 +46,11 @@ spec:
     - name: console
       port: 8161
       targetPort: console
+    {{- if include "hopwire.servesJMX" . }}
+    - name: jmx
+      port: 1099
+      targetPort: jmx
+    {{- end }}
     {{- if eq .Values.mode "mesh" }}
     - name: mesh
       port: 61618

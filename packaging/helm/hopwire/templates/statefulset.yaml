@@ -66,6 +66,14 @@ spec:
             - --http-key-store=/etc/hopwire/tls/tls.crt
             - --http-key-file=/etc/hopwire/tls/tls.key
             {{- end }}
+            {{- if include "hopwire.servesJMX" . }}
+            - --jmx={{ if include "hopwire.tlsSecret" . }}ssl://{{ end }}$(HOPWIRE_BIND):1099
+            {{- if .Values.jmx.publicHost }}
+            - --jmx-public-address={{ .Values.jmx.publicHost }}
+            {{- else if include "hopwire.tlsSecret" . }}
+            - --jmx-public-address=$(POD_NAME).{{ include "hopwire.podDomain" . }}
+            {{- end }}
+            {{- end }}
             {{- if include "hopwire.labelsMaster" . }}
             - --role-label=hopwire/role
             {{- else if and $mesh .Values.mesh.handOverSeconds }}
@@ -103,6 +111,10 @@ spec:
           ports:
             - name: console
               containerPort: 8161
+            {{- if include "hopwire.servesJMX" . }}
+            - name: jmx
+              containerPort: 1099
+            {{- end }}
             {{- if $mesh }}
             - name: mesh
               containerPort: 61618
