@@ -1,6 +1,6 @@
 # The measurements, which the Makefile includes. CONTRIBUTING.md describes them under "Benchmarks".
 
-.PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans \
+.PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-jmx \
 	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
 	clients sizing bench-mesh bench-relay bench-duplicates bench-ids bench-floor bench-artemis-perf deps-bench
 
@@ -77,6 +77,9 @@ bench-duplicates:
 bench-ids: ROUNDS ?= 10
 bench-ids:
 	@$(call measure,ManyIDs,-backlog $(or $(BACKLOG),10000000))
+
+bench-jmx:
+	@$(call measure,JMX)
 
 bench-management:
 	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
