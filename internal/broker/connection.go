@@ -277,11 +277,11 @@ func (c *Connection) remove(cmd *message.RemoveInfo) error {
 		c.sender.CloseSession(id)
 		c.conn.RemoveSession(id)
 	case message.ConnectionID:
-		if err := c.conn.CheckOpen(id); err != nil {
-			return err
+		// As in ActiveMQ, it is no error to remove a connection that is not open.
+		if c.conn.CheckOpen(id) == nil {
+			c.lastDelivered = cmd.LastDelivered
+			c.clientLeft()
 		}
-		c.lastDelivered = cmd.LastDelivered
-		c.clientLeft()
 	}
 	return nil
 }
