@@ -332,3 +332,19 @@ func TestBrowserLookaheadIsBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestATopicCountsTheMessagesThatExpireInAClientsPrefetch(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	g := h.connect("c", "c", "", nil)
+	topic := topicNamed("t")
+	id := g.consume("c", topic)
+	for n := range int64(3) {
+		g.produce("c", topic, n+1)
+	}
+	g.mustDo(&message.MessageAck{Type: message.ExpiredAck, Destination: topic, Consumer: id,
+		Last: g.delivered[1], HasLast: true, Count: 2})
+	if got := h.b.dests.Find(topic).Counts.Expired; got != 2 || h.b.rt.Counts.Expired != 2 {
+		t.Errorf("the topic counts %d and the broker %d expired messages, want 2", got,
+			h.b.rt.Counts.Expired)
+	}
+}

@@ -181,6 +181,8 @@ func (c *Consumer) ackTopic(a *message.MessageAck) {
 		switch a.Type {
 		case message.PoisonAck: // counted below
 		case message.ExpiredAck:
+			d.Counts.Expired += n
+			c.m.rt.Counts.Expired += n
 			d.CountDeparture(traffic.Exit{How: traffic.Expired}, n)
 		default:
 			d.CountDeparture(traffic.Exit{How: traffic.Consumed}, n)
