@@ -50,7 +50,7 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 			Destination: x.Destination.String(), Selector: x.Selector, NoLocal: x.NoLocal, Peer: x.Peer,
 			Consumer: x.Consumer, SinceMs: x.Since.Milliseconds(), Size: x.Size,
 			InFlight: x.InFlight, Enqueued: x.Counts.Enqueued, Dequeued: x.Counts.Dequeued,
-			Reasons: reasons(x.Reasons), StoredBytes: x.Load.StoredBytes,
+			Dispatched: x.Counts.Dispatched, Reasons: reasons(x.Reasons), StoredBytes: x.Load.StoredBytes,
 			InPerSecond: x.Load.InPerSecond, OutPerSecond: x.Load.OutPerSecond,
 			OldestMs: x.Load.Oldest.Milliseconds(), OldestAtLeast: x.Load.OldestAtLeast,
 			Members: x.Members, RemoteMembers: x.RemoteMembers, Elsewhere: x.Elsewhere,

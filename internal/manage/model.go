@@ -182,6 +182,7 @@ type Subscription struct {
 	InFlight    int               `json:"inFlight"`
 	Enqueued    int64             `json:"enqueued"`
 	Dequeued    int64             `json:"dequeued"`
+	Dispatched  int64             `json:"-"` // to all of its consumers so far, for Jolokia
 	Reasons     List[ReasonCount] `json:"reasons"`
 	Attention   string            `json:"attention,omitempty"` // as for a Destination
 

@@ -268,6 +268,30 @@ func TestAWrittenLimitBlocksAndReleasesProducers(t *testing.T) {
 	}
 }
 
+func TestADurableSubscriptionKeepsItsDispatchedCounterBetweenConsumers(t *testing.T) {
+	t.Parallel()
+	s := start(t, "")
+	p := s.connect("p")
+	counters := read(topicBean+"T,endpoint=Consumer,clientId=p,consumerId=Durable(p_d)",
+		"Active,DispatchedCounter")
+	first := p.consumer(client.Topic("T"), client.WithDurable("d"))
+	p.send(client.Topic("T"), 2)
+	s.await(counters, `{"Active":true,"DispatchedCounter":2}`)
+	must.OK(t, first.Close())
+	s.await(counters, `{"Active":false,"DispatchedCounter":2}`)
+	p.consumer(client.Topic("T"), client.WithDurable("d")) // it receives both messages again
+	s.await(counters, `{"Active":true,"DispatchedCounter":4}`)
+}
+
+func TestABridgeToAPeerWithoutAdvisoriesHasAnMBean(t *testing.T) {
+	t.Parallel()
+	peer := startWith(t, configuration("b", inMemory+` advisorySupport="false"`, ""),
+		server.HTTPOptions{})
+	s := start(t, bridgeTo(peer, ""))
+	bridge := networkBean + ",networkBridge=" + strings.ReplaceAll(peer.openWire, ":", "_")
+	s.await(read(bridge, "RemoteBrokerName"), `"b"`)
+}
+
 func TestABridgeHasAnMBeanOnlyWhileItRuns(t *testing.T) {
 	t.Parallel()
 	peer := startWith(t, configuration("b", inMemory, ""), server.HTTPOptions{})

@@ -57,6 +57,7 @@ func (v *View) subscriptions() *subscriptions {
 				d.Selector
 			c.NoLocal, c.Unacknowledged = d.NoLocal, int64(d.InFlight)
 			c.Pending, c.Acknowledged = d.Size-c.Unacknowledged, d.Dequeued
+			c.Dispatched = d.Dispatched // the consumer's own count ends with its connection
 			out.add(&subscription{v: v, Consumer: c, durable: d, active: d.Consumer != ""},
 				durableID(d.ClientID, d.Name))
 		}

@@ -204,7 +204,8 @@ func bridgeBeans(v *View, _ ObjectName) (beans []Bean) {
 		if b.Accepted {
 			side = "duplexNetworkConnectors"
 		}
-		if b.State == bridge.Running.String() {
+		// A degraded bridge is connected too, and carries its static destinations.
+		if b.State == bridge.Running.String() || b.State == bridge.Degraded.String() {
 			beans = append(beans, Bean{v.name("connector", side, "networkConnectorName", b.Name,
 				"networkBridge", remoteAddress(cmp.Or(b.URI, b.Peer))), bridgeClass, link{v, b}})
 		}
