@@ -124,7 +124,25 @@ func playRound(t *testing.T, d *jms.Driver, brokers []*broker.Broker, number int
 		return 2*len(brokers)*len(brokers) - r.different("last")
 	})
 	got, doubled := r.count("message")
+	r.logGaps(number)
 	return outcome{owed: owed, lost: max(0, owed-got-stuck), stuck: stuck, doubled: doubled}
+}
+
+// logGaps names each consumer that lacks messages, and the broker on which they were sent.
+func (r *round) logGaps(number int) {
+	kinds := []string{"queue's consumer", "subscriber", "durable subscriber"}
+	for i, c := range r.readers {
+		bodies := slices.Compact(slices.Sorted(slices.Values(jms.Bodies(c.Received()))))
+		for from, sender := range r.brokers {
+			isOther := func(body string) bool {
+				return !strings.HasPrefix(body, fmt.Sprint("message ", from, " "))
+			}
+			if got := len(slices.DeleteFunc(slices.Clone(bodies), isOther)); got < roundMessages {
+				r.t.Logf("round %d: the %s on %s lacks %d messages from %s", number, kinds[i%len(kinds)],
+					r.brokers[i/len(kinds)].Name(), roundMessages-got, sender.Name())
+			}
+		}
+	}
 }
 
 func (r *round) send(kind string, n int, dests []string) {
@@ -178,7 +196,8 @@ func (r *round) await(what string, lacking func() int) {
 // Its log has the counts of each step.
 func TestNoStepOfAMigrationMakesANetworkWithATTLWorse(t *testing.T) {
 	need.Soak(t)
-	const referenceRounds = 3
+	// ActiveMQ alone loses messages only in some rounds, so its spread takes several to show.
+	const referenceRounds = 8
 	for _, n := range inheritedNetworks {
 		t.Run(n.name, func(t *testing.T) {
 			d := jms.Start(t, jms.V5)
