@@ -31,70 +31,11 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 	if s.Waits != "" && WaitsForMaster(s) && s.Group == nil {
 		return nil // a slave does what it should
 	}
-	rest := *s // without the parts that have more exact findings
-	rest.StoreFull = false
-	rest.StoreDamaged = false
-	rest.StoreLimitBytes = 0
-	rest.Bridges = nil
-	if rest.DiskFault != nil {
-		rest.DiskFault = nil
-		rest.SlowWriteMs = 0
-	}
-	rest.Warnings = nil
-	limits := limitFindings(s.Limits)
-	isFull := func(reason message.Reason) bool {
-		return slices.ContainsFunc(limits, func(f Finding) bool {
-			return f.Severity == manage.Critical && f.Reason == string(reason)
-		})
-	}
-	// The temp store has no row for a disk that it shares with the store.
-	rest.TempFull = s.TempFull && !isFull(message.TempFull)
-	health := HealthOf(&rest)
-	for _, p := range health.Problems {
-		all = append(all, Finding{Severity: manage.Critical, Part: p.Part, Text: p.Text})
-	}
-	for _, line := range health.Warnings {
-		all = append(all, storeWarning(s, line))
-	}
-	for _, line := range s.Warnings {
-		all = append(all, fileFinding(s, line))
-	}
-	if problem := DiskProblem(s); problem != "" {
-		all = append(all, Finding{Severity: manage.Critical, Part: "store",
-			Reason: string(message.DiskStalled), Text: problem, Fix: message.DiskStalled.Releases()})
-	}
-	if StoreDamage(s) != "" {
-		all = append(all, Finding{Severity: manage.Critical, Part: "store",
-			Reason: string(message.Unreadable), Text: damageText, Fix: damageFix})
-	}
-	// A database or a group can be full without a known size, and released versions have no rows.
-	if s.Persistent && isStoreFull(s) && !isFull(message.StoreFull) {
-		all = append(all, Finding{Severity: manage.Critical, Part: "store",
-			Reason: string(message.StoreFull), Text: "the store is full",
-			Fix: message.StoreFull.Releases()})
-	}
-	all = slices.Concat(all, limits, bridgeFindings(s), clockFindings(s), branchFindings(s),
-		editedFindings(s))
+	all = slices.DeleteFunc(check(s), func(f Finding) bool { return f.Severity == "" })
 	for i := range all {
 		all[i].Broker = s.Broker
 	}
 	return all
-}
-
-// storeWarning turns one of Health.Warnings into a finding, with a fix if the line has none.
-func storeWarning(s *manage.Status, line string) Finding {
-	f := Finding{Severity: manage.Warning, Part: "store", Text: line}
-	if s.Group == nil {
-		if s.Database == "" {
-			f.Fix = "find out what else uses that disk, or move the store to a faster one"
-		}
-		return f
-	}
-	ofGroup := groupFindings(s.Group)
-	if i := slices.IndexFunc(ofGroup, func(g Finding) bool { return g.Text == line }); i >= 0 {
-		return ofGroup[i]
-	}
-	return f
 }
 
 // clockFindings has one notice for all peers whose clocks differ. The bridges correct for that.

@@ -1,12 +1,10 @@
 package operate
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
-	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -29,77 +27,18 @@ type Problem struct {
 	Text string `json:"text"`
 }
 
-// HealthOf derives a broker's health from its status. A bridge that an operator has stopped is no
-// problem, and neither is one that the peer has to open.
+// HealthOf derives a broker's health from its status.
 func HealthOf(s *manage.Status) Health {
 	h := Health{Broker: s.Broker}
-	add := func(part, format string, args ...any) {
-		h.Problems = append(h.Problems, Problem{part, fmt.Sprintf(format, args...)})
-	}
 	if s.Group != nil {
-		h.Member, h.Problems, h.Warnings = s.Group.Address, groupProblems(s), groupWarnings(s.Group)
+		h.Member = s.Group.Address
 	}
-	if s.Waits != "" { // a running broker has findings in their place
-		h.Warnings = append(h.Warnings, s.Warnings...)
-	}
-	switch {
-	case s.Waits == "":
-	case s.Group != nil && (s.WaitKind == manage.WaitsForMaster || len(h.Problems) > 0):
-		h.Healthy = len(h.Problems) == 0 // a member knows whether it has a master
-		return h
-	default:
-		add("broker", "it has not started: %s", s.Waits)
-		return h
-	}
-	if isStoreFull(s) {
-		add("store", "it is full; %s", message.StoreFull.Releases())
-	}
-	if s.StoreUnavailable != "" && s.Group == nil {
-		add("store", "%s is unavailable: %s", manage.StoreNoun(s.Database), s.StoreUnavailable)
-	}
-	if problem := DiskProblem(s); problem != "" {
-		add("store", "%s", problem)
-	}
-	if damage := StoreDamage(s); damage != "" {
-		add("store", "%s", damage)
-	}
-	if line := slowStoreWarning(s); line != "" {
-		h.Warnings = append(h.Warnings, line)
-	}
-	if s.TempFull {
-		add("store", "the temp store is full; %s", message.TempFull.Releases())
-	}
-	for i := range s.Destinations {
-		if d := &s.Destinations[i]; slices.Contains(d.Waits, string(message.Unreadable)) {
-			add("store", "%s has unreadable messages; see hopwire explain", d.Name)
+	for _, f := range check(s) {
+		if f.healthProblem != "" {
+			h.Problems = append(h.Problems, Problem{f.Part, f.healthProblem})
 		}
-	}
-	for _, line := range s.LoginErrors {
-		add("login", "%s", line)
-	}
-	for _, line := range s.ConnectorErrors {
-		add("listener", "%s", line)
-	}
-	if len(s.Connectors) == 0 {
-		add("listener", "there is no transport connector, so no client can connect")
-	}
-	for i := range s.Bridges {
-		switch b := &s.Bridges[i]; {
-		case b.Accepted, b.State == bridge.Running.String(), b.State == manage.Discovering:
-		case b.State == bridge.Stopped.String() && !slices.ContainsFunc(b.Reasons, gaveUp):
-		case b.RetiredPeer != "":
-			add("bridge", "%s to %s is %s: %s; %s", b.Name, b.URI, b.State, b.Error,
-				manage.RetiredPeerAdvice(b.RetiredPeer))
-		default:
-			add("bridge", "%s to %s is %s: %s", b.Name, cmp.Or(b.Peer, b.URI), b.State,
-				cmp.Or(b.Error, b.Unseen, "not connected yet"))
-		}
-	}
-	for i := range s.Subscriptions {
-		if x := &s.Subscriptions[i]; x.Orphaned != "" && isConnected(s, x.Peer) {
-			add("bridge", "no bridge forwards the %s for %s in durable subscription %s of client %s: %s;"+
-				" forward them with hopwire adopt-durable, or delete them with hopwire remove-durable",
-				plural.Of(x.Size, "message"), x.Peer, x.Name, x.ClientID, x.Orphaned)
+		if f.healthWarning != "" {
+			h.Warnings = append(h.Warnings, f.healthWarning)
 		}
 	}
 	h.Healthy = len(h.Problems) == 0

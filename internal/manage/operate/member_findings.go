@@ -47,14 +47,6 @@ func groupFindings(g *manage.Group) (all []Finding) {
 	return all
 }
 
-func groupWarnings(g *manage.Group) (lines []string) {
-	all := groupFindings(g)
-	for i := range all {
-		lines = append(lines, all[i].Text)
-	}
-	return lines
-}
-
 // MemberFindings says what is wrong with the members. Each Text begins with an address, and Fix is
 // "" if the Text has the fix.
 func MemberFindings(g *manage.Group) (all []Finding) {
