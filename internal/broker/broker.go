@@ -334,6 +334,9 @@ func (b *Broker) Gauges() (all iter.Seq[inspect.Gauges], n int) {
 	return b.inspector.Gauges(), len(b.dests.All())
 }
 
+// Discards returns the non-persistent messages that a stop would discard now.
+func (b *Broker) Discards() []inspect.Discard { return b.inspector.Discards() }
+
 // ReadOldestOfDurables makes the ages in later snapshots of the durable subscriptions exact.
 func (b *Broker) ReadOldestOfDurables() {
 	for _, s := range b.dests.Durables() {

@@ -143,6 +143,9 @@ func (h *heldLogin) checked(v verdict) {
 	if h.deadline == nil {
 		return
 	}
+	if message.KindOf(v.err) != message.Unavailable {
+		h.c.b.rt.Failures.LoginCheckedAt = h.c.b.rt.Mono()
+	}
 	if v.err == nil && v.as.IsOutdated() {
 		v.err = errUserChanged
 	}

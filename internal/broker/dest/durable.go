@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/lists"
@@ -39,7 +40,10 @@ type Durable struct {
 	// Diversion is the cursor through which package topicroutes moves messages to other routes.
 	Diversion *queue.Cursor
 
-	Since     time.Duration     // when the consumer or bridge came or left; monotonic
+	Since time.Duration // when the consumer or bridge came or left; monotonic
+	// OnlyUseAt is when a client has created it in this run, as long as no client has connected to it
+	// again. Otherwise it is 0. It is also 0 for MQTT, whose devices may sleep for long.
+	OnlyUseAt time.Duration
 	Successor *audit.Succession // nil unless it takes messages that are handed over
 	// SeenOn is the name of a neighbour on which the subscriber has had a consumer since its last one
 	// here, or "".
@@ -206,6 +210,10 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.SetRights(c.Conn().Rights)
 	}
 	s.Consumer, s.Since = c, r.rt.Mono()
+	s.OnlyUseAt = 0
+	if isNew && c.Conn().Remote.Protocol != conn.MQTT {
+		s.OnlyUseAt = s.Since
+	}
 	s.SeenOn = ""
 	if info.NoLocal {
 		s.local = c.Conn().ID

@@ -81,7 +81,12 @@ func (f *Failure) Host() string {
 // Table has the recent series of failures. The zero value is empty.
 type Table struct {
 	reasons []*ofReason // in the order of their first failure
+	// LoginCheckedAt is when the check of a client's login last had a verdict.
+	LoginCheckedAt time.Duration
 }
+
+// VerifySuffix ends the client ids of hopwire verify, which rolls back and disconnects on purpose.
+const VerifySuffix = ".hopwire-verify"
 
 // ofReason has the series of one reason.
 type ofReason struct {
@@ -106,6 +111,10 @@ func (t *Table) of(reason message.Reason) *ofReason {
 
 // Add counts a failure.
 func (t *Table) Add(now time.Duration, f Failure) {
+	isDeliberate := f.Reason == message.Returned || f.Reason == message.Uncommitted
+	if isDeliberate && strings.HasSuffix(f.Client.ID, VerifySuffix) {
+		return
+	}
 	// The copies are short, and keep no frame of a client in memory.
 	f.Text = fmt.Sprintf("%.400s", f.Text)
 	f.Dest.Name = fmt.Sprintf("%.400s", f.Dest.Name)

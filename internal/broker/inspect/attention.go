@@ -33,6 +33,7 @@ type Finding struct {
 	Severity Severity
 	Name     message.Destination
 	Durable  network.DurableKey // zero for a queue or topic
+	Peer     string             // the broker for which a network durable subscription keeps messages
 	Row      ExplainRow
 	Note     string // how long its messages are expected to wait; may be ""
 	// Alike has the rows of the other consumers that hold messages like the one of Row.
@@ -64,6 +65,7 @@ type scan struct {
 	worst     []verdict
 	stalled   map[queue.Subscriber]bool // topic consumers that have been counted
 	explained map[failureAt]bool        // by the finding of their destination
+	unheard   unheardTopics
 }
 
 type failureAt struct {
@@ -83,6 +85,7 @@ func (s *scan) slice() {
 		s.next = d.ID + 1
 		work += 1 + len(d.Consumers) + len(d.Bridges)
 		s.count(s.verdictOn(d))
+		s.unheard.add(s.judge, d)
 	}
 	s.keepWorst()
 	s.finish()
@@ -147,7 +150,8 @@ func (s *scan) finish() {
 		}
 	}
 	isExplained := func(x *failure.Series) bool { return s.explained[failureAt{x.Reason, x.Dest}] }
-	s.out.Failing = append(s.failings(isExplained), s.changedPasswords()...)
+	s.out.Failing = slices.Concat(s.failings(isExplained), s.changedPasswords(),
+		s.unheard.findings(s.now))
 	s.done(&s.out)
 }
 
@@ -167,6 +171,7 @@ func (j *judge) findingOf(v verdict) Finding {
 	}
 	if sub := v.d.Durable; sub != nil {
 		f.Durable = sub.Key
+		f.Peer = sub.Metadata.PeerName
 	} else if v.reason == message.NoConsumer {
 		f.Refused = j.Access.Refusals(v.d.Name)
 	}

@@ -28,6 +28,10 @@ type Failing struct {
 	Text     string              // what has failed, and how often
 	Details  string              // for whom and why; it names users and hosts, and may be ""
 	Fix      string
+	// Subscription is the name of abandoned durable subscriptions, and Covers counts those of them that
+	// have a notice of their own.
+	Subscription string
+	Covers       int
 }
 
 // Sentence joins Text and Details.
@@ -43,6 +47,8 @@ func (j *judge) severityOfSeries(s *failure.Series) Severity {
 	switch {
 	case s.Reason.Releases() == "" && s.Fix == "" && s.Client.Address == "":
 		return Fine // the broker has discarded what it was meant to, such as a duplicate
+	case s.Reason == message.LoginUnavailable && j.isLastLogin(s):
+		return Critical // Nobody can log in, until a check succeeds again.
 	case s.Reason == message.IDReused:
 		return Warning // even once, because the sender believes that its message has been delivered
 	case s.GoesOn(j.now) && !j.mayBeRoutine(s):
@@ -51,6 +57,12 @@ func (j *judge) severityOfSeries(s *failure.Series) Severity {
 		return Notice
 	}
 	return Fine
+}
+
+// isLastLogin reports whether no login has been checked since a failure. The core hears only of the
+// failed logins of the HTTP port, so those never count.
+func (j *judge) isLastLogin(s *failure.Series) bool {
+	return s.Last > j.Runtime.Failures.LoginCheckedAt && s.Client.Protocol != "HTTP"
 }
 
 // isTrivialOnce reports whether a failure is not even a notice unless it repeats.

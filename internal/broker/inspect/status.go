@@ -103,11 +103,13 @@ type DestinationStatus struct {
 	Consumers int // of clients
 	Networks  int // subscriptions of bridges
 	Producers int
-	Parked    int   // blocked sends
-	Scheduled int64 // jobs of the scheduler, which Size does not include
-	Paused    bool
-	Counts    dest.Counts
-	Reasons   map[message.Reason]int64
+	Parked    int // blocked sends
+	// NonPersistent counts the messages of a queue that a stop would discard.
+	NonPersistent int64
+	Scheduled     int64 // jobs of the scheduler, which Size does not include
+	Paused        bool
+	Counts        dest.Counts
+	Reasons       map[message.Reason]int64
 	// Waits are the reasons for which the oldest messages wait, most frequent first. It is empty in
 	// an Explanation.
 	Waits     []message.Reason
@@ -200,7 +202,8 @@ func (in *sample) statusOf(d *dest.Destination) DestinationStatus {
 func (in *Inspector) destinationStatus(d *dest.Destination) DestinationStatus {
 	s := DestinationStatus{Name: d.Name, Consumers: len(d.Consumers), Networks: len(d.Bridges),
 		Producers: d.ProducerCount, Parked: in.Ingress.WaitingCount(d), Counts: d.Counts,
-		Reasons: cloneReasons(d.Reasons)}
+		NonPersistent: in.notStored(d),
+		Reasons:       cloneReasons(d.Reasons)}
 	for _, h := range d.Bindings {
 		if h.Sub.Bridge != nil {
 			s.Networks++

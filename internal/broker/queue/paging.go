@@ -40,7 +40,7 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Entry) {
 		}
 		q.uncountPagedOut(e.Spilled)
 		e.markLoaded()
-		q.resident += e.Message.Size()
+		q.countResident(e.Message, 1)
 		if e.InDoubt() {
 			e.list = main
 			q.hold(e, nil)
@@ -92,7 +92,7 @@ func (q *Queue) TakeStored(e *Entry, owner any) bool {
 	}
 	e.markLoaded()
 	e.list = main
-	q.resident += e.Message.Size()
+	q.countResident(e.Message, 1)
 	q.unindex(e)
 	q.hold(e, owner)
 	return true
@@ -452,7 +452,7 @@ func (q *Queue) countPagedOut(e *Entry) {
 	if e.Spilled {
 		q.spilledCount++
 	}
-	q.resident -= e.Message.Size()
+	q.countResident(e.Message, -1)
 }
 
 // uncountPagedOut updates the counters for an entry that is no longer paged out.

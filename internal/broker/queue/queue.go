@@ -66,12 +66,13 @@ type Queue struct {
 	evictRefusedAt int // length of the main list at which evictRefused runs again
 	// taken has the sequences that TakeStored removed and that a read could still return. The value is
 	// true once the record is deleted, when only a read in progress can return it.
-	taken          map[uint64]bool
-	anyDeleted     bool  // some value in taken is true
-	sideReads      int   // side reads in progress; see BeginSideRead
-	heldCount      int   // number of held entries; each is in a held list of its band
-	resident       int64 // bytes of the entries in memory, pending or held
-	evictableBytes int64 // the part of resident that could be evicted
+	taken                 map[uint64]bool
+	anyDeleted            bool  // some value in taken is true
+	sideReads             int   // side reads in progress; see BeginSideRead
+	heldCount             int   // number of held entries; each is in a held list of its band
+	resident              int64 // bytes of the entries in memory, pending or held
+	residentNonPersistent int64
+	evictableBytes        int64 // the part of resident that could be evicted
 
 	indexes []*index // the one that was last searched is first
 	// expiresOnlyInDispatch means that nothing else removes expired entries (expireMessagesPeriod=0).
@@ -223,12 +224,23 @@ func (q *Queue) newEntryAt(position uint64, m *message.Message, now time.Duratio
 	return e
 }
 
+// NonPersistent returns the number of non-persistent messages, including the spilled ones.
+func (q *Queue) NonPersistent() int64 { return q.residentNonPersistent + q.spilledCount }
+
+// countResident counts a message that enters memory with n = 1, or leaves it with n = -1.
+func (q *Queue) countResident(m *message.Message, n int64) {
+	q.resident += n * m.Size()
+	if !m.Persistent {
+		q.residentNonPersistent += n
+	}
+}
+
 // newEntry creates the next entry of a band.
 func (q *Queue) newEntry(b int, m *message.Message, now time.Duration) *Entry {
 	in := q.band(b)
 	e := &Entry{Seq: in.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, list: main}
 	in.next++
-	q.resident += m.Size()
+	q.countResident(m, 1)
 	return e
 }
 
@@ -397,7 +409,7 @@ func (q *Queue) Remove(e *Entry) {
 		q.order.Removed(e)
 	}
 	e.Owner, e.Tx, e.removed = nil, nil, true
-	q.resident -= e.Message.Size()
+	q.countResident(e.Message, -1)
 }
 
 // Return makes held entries pending again. They are dispatched in sequence order, before all

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/cli/verify/ledger"
 )
 
@@ -100,7 +101,8 @@ func (a *application) runInstance(ctx context.Context, ro role, opened func()) (
 	// Each broken connection counts as a delivery, which must not make a dead letter.
 	redelivery := client.WithRedelivery(client.Redelivery{Maximum: -1})
 	clientID := cmp.Or(ro.clientID,
-		fmt.Sprintf("%s.%s.%s-%d", r.prefix, a.name, ro.name, r.instances.Add(1)))
+		fmt.Sprintf("%s.%s.%s-%d%s", r.prefix, a.name, ro.name, r.instances.Add(1),
+			failure.VerifySuffix))
 	in.conn, err = r.o.Dial(ctx, r.brokers.urlFrom(ro.home), clientID, onState, redelivery)
 	if err != nil {
 		return err
