@@ -66,7 +66,8 @@ func FromDestination(d *inspect.DestinationStatus) Destination {
 	}
 	return Destination{Waits: waits, Name: d.Name.String(), Size: d.Size, InFlight: d.InFlight,
 		Consumers: d.Consumers, Networks: d.Networks, Producers: d.Producers, Parked: d.Parked,
-		Enqueued: d.Counts.Enqueued, Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded,
+		NonPersistent: d.NonPersistent,
+		Enqueued:      d.Counts.Enqueued, Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded,
 		Received: d.Counts.Received, Duplicates: d.Counts.Duplicates, Reasons: reasons(d.Reasons),
 		Scheduled: d.Scheduled, Paused: d.Paused, Attention: SeverityName(d.Attention)}
 }

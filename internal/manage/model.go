@@ -152,6 +152,8 @@ type Destination struct {
 	Received   int64             `json:"received"`
 	Duplicates int64             `json:"duplicates"`
 	Reasons    List[ReasonCount] `json:"reasons"`
+	// NonPersistent counts the messages of a queue that a stop would discard.
+	NonPersistent int64 `json:"nonPersistent,omitempty"`
 	// Waits are the reasons why the oldest messages wait, the most frequent first. With NO_CONSUMER it
 	// also has the reasons why bridges forward nothing. An Explanation covers every message.
 	Waits List[string] `json:"waits"`

@@ -264,6 +264,7 @@ var statusKeys = map[string]map[string]string{
 		"producers":        "Producers of clients.",
 		"scheduled":        "Scheduled messages, which are not in `size`. Absent if there are none.",
 		"paused":           "An operator has paused the queue.",
+		"nonPersistent":    "Messages of a queue that a stop would discard. Absent if there are none.",
 		"parkedSends": "Sends that are blocked by flow control, or that wait for a temporary" +
 			" destination to be advertised.",
 		"enqueued":   "As in [Totals](#totals).",

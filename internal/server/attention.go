@@ -53,7 +53,9 @@ func (mg *management) Attention(ctx context.Context, q operate.AttentionQuery,
 	if err != nil {
 		return nil, err
 	}
-	return &operate.NetworkAttention{Attention: *own, Brokers: []string{mg.b.config.Name}}, nil
+	local := &operate.NetworkAttention{Attention: *own, Brokers: []string{mg.b.config.Name}}
+	local.ByCause = operate.MergeByCause(local, false)
+	return local, nil
 }
 
 func (mg *management) networkAttention(ctx context.Context,
@@ -79,6 +81,7 @@ func (mg *management) networkAttention(ctx context.Context,
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), minLocateTime))
 	defer cancel()
 	mg.locateCauses(ctx, all.Findings)
+	all.ByCause = operate.MergeByCause(all, len(all.Brokers) > 1)
 	return all, nil
 }
 
@@ -113,10 +116,10 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 		return nil, err
 	}
 	var orphans []bridge.Orphan
-	var absent []operate.Finding
+	var peers []manage.KnownPeer
 	found, err := askLoop(ctx, mg.b, func(done func(*inspect.Attention, error)) {
 		orphans = mg.b.bridgeManager.Orphans()
-		absent = mg.absentPeerFindings()
+		peers = mg.awayKnownPeers()
 		mg.b.core.Attention(wanted.destinations, func(a *inspect.Attention) { done(a, nil) })
 	})
 	if err != nil {
@@ -133,11 +136,12 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 		out.Findings = append(out.Findings, described)
 	}
 	ofState := operate.FindingsOf(&o.Status)
+	addAwayTimes(ofState, peers)
 	view := operate.FailureView{Broker: mg.b.config.Name, Details: wanted.log,
 		Reloads: mg.b.followsFile() || mg.b.identities.ldap != nil}
 	ofFailures := view.Findings(found.Failing, ofState)
 	out.Add(ofState...)
-	out.Add(absent...)
+	out.Add(mg.absentPeerFindings(peers)...)
 	out.Add(mg.b.lapseFindings()...)
 	out.Add(mg.surroundingFindings(ofState, ofFailures)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
@@ -192,6 +196,8 @@ func (mg *management) sharedAttention(ctx context.Context) (*operate.Attention, 
 			for i := range a.Findings {
 				f := &a.Findings[i]
 				f.Text = firstBytes(f.Text, maxSharedText)
+				f.Why = firstBytes(f.Why, maxSharedText)
+				f.Subscription = firstBytes(f.Subscription, maxSharedText)
 				f.Fix = firstBytes(f.Fix, maxSharedText)
 			}
 		}

@@ -49,6 +49,11 @@ func (mg *management) lostPeers() (peers []survey.Peer) {
 			peers = append(peers, mg.lostPeer(h.LastPeer, h.LastPeerName, h.LastDuplex))
 		}
 	}
+	for _, s := range mg.b.absentSpokes() {
+		if s.Hopwire && mg.b.isOfMesh(s.Connector) {
+			peers = append(peers, mg.lostPeer(s.ID, s.Name, true))
+		}
+	}
 	for _, x := range mg.b.core.Incoming() {
 		if x.Away && x.Peer.Hopwire {
 			peers = append(peers, mg.lostPeer(x.Peer.ID, x.Peer.Name, true))

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/config"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
 	"hopwire/internal/server/spokes"
@@ -131,4 +132,17 @@ func (sp *spokeTable) recentSpokes() []spokes.Spoke {
 	})
 }
 
-func hasNoBacklog(x manage.Bridge) bool { return x.Backlog == 0 }
+// mayStayAway reports whether nothing is amiss while a peer has stopped its bridge.
+func (sp *spokeTable) mayStayAway(x manage.Bridge) bool {
+	return x.Backlog == 0 && !sp.isOfMesh(x.Name)
+}
+
+// isOfMesh reports whether a peer that dials with a connector of this name is a member of this
+// broker's mesh, rather than a spoke. The members of a mesh have the same file, and so this broker
+// has that connector too, unless it is the first host of hopwire init --mesh, which dials nobody.
+// ActiveMQ's default name proves nothing.
+func (sp *spokeTable) isOfMesh(connector string) bool {
+	isNamesake := func(c *config.Network) bool { return c.Name == connector }
+	isShared := connector != "NC" && slices.ContainsFunc(sp.b.config.Networks, isNamesake)
+	return sp.b.core.Roaming() && (isShared || connector == "mesh")
+}

@@ -105,20 +105,41 @@ func (mg *management) absentPeersOf(name message.Destination) string {
 	return strings.Join(texts, "; ")
 }
 
+// awayKnownPeers runs on the loop.
+func (mg *management) awayKnownPeers() []manage.KnownPeer {
+	isHere := func(p network.KnownPeer) bool { return p.State != network.PeerAway }
+	if len(slices.DeleteFunc(slices.Clone(mg.b.core.KnownPeers()), isHere)) == 0 {
+		return nil // Counting the messages that wait would cost more.
+	}
+	return slices.DeleteFunc(mg.knownPeers(message.Destination{}),
+		func(p manage.KnownPeer) bool { return p.State != string(network.PeerAway) })
+}
+
+// addAwayTimes adds to the findings about bridges how long their peers have been away.
+func addAwayTimes(findings []operate.Finding, away []manage.KnownPeer) {
+	awayMs := map[string]int64{}
+	for _, p := range away {
+		awayMs[p.Name] = p.AwayMs
+	}
+	for i := range findings {
+		f := &findings[i]
+		f.AwayMs = max(f.AwayMs, awayMs[f.Absent])
+	}
+}
+
 // absentPeerFindings has a notice for each peer that a mesh waits for. Without roamingClients,
-// peers such as the spokes of a hub may come and go. It runs on the loop.
-func (mg *management) absentPeerFindings() (all []operate.Finding) {
-	if !mg.b.core.Roaming() {
+// peers such as the spokes of a hub may come and go.
+func (mg *management) absentPeerFindings(away []manage.KnownPeer) (all []operate.Finding) {
+	if !mg.b.core.Roaming() { // it never changes, so it may be read outside the loop
 		return nil
 	}
-	for _, p := range mg.knownPeers(message.Destination{}) {
-		isNotable := p.Waiting() != "" || p.AwayMs >= longAbsence.Milliseconds()
-		if p.State != string(network.PeerAway) || !isNotable {
+	for _, p := range away {
+		if p.Waiting() == "" && p.AwayMs < longAbsence.Milliseconds() {
 			continue
 		}
 		all = append(all, operate.Finding{Severity: manage.Notice, Broker: mg.b.config.Name,
 			Part: "bridge", Subject: p.Name, Reason: string(message.BridgeDown),
-			Count: p.InDoubt + p.Kept,
+			Count: p.InDoubt + p.Kept, Absent: p.Name, AwayMs: p.AwayMs,
 			Text: "broker " + p.Name + " is away; waiting for it: " +
 				cmp.Or(p.Waiting(), "publishers, for some seconds after each start"),
 			Fix: "start " + p.Name + ", or, " + retireAdvice(&p)})

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/survey"
+	"hopwire/internal/server/spokes"
 )
 
 // BrokerID implements operate.Network.
@@ -42,15 +43,28 @@ func (mg *management) surveyRoster(ctx context.Context) (*operate.Roster, error)
 
 func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 	var away []survey.Peer
-	o, err := mg.overview(ctx, func(*inspect.Usage) { away = mg.awayPeers() })
+	var absent []spokes.Spoke
+	o, err := mg.overview(ctx, func(*inspect.Usage) {
+		away = mg.awayPeers()
+		absent = mg.b.absentSpokes()
+	})
 	if err != nil {
 		return survey.Report{}, err
 	}
 	self := &survey.Self{Presentation: operate.Presentation{Console: mg.b.consoleURL(),
 		Connections: o.Status.Connections, Counts: o.Counts}}
+	for _, s := range absent {
+		if strings.HasPrefix(s.Connector, operate.LinkPrefix) {
+			self.Linked = append(self.Linked, s.Name)
+		}
+	}
 	own := mg.b.config.Name
 	unreached := len(away)
 	for _, e := range operate.ViewOf(&o.Status).Ends {
+		isLink := strings.HasPrefix(e.Connector, operate.LinkPrefix)
+		if isLink && e.Kind != operate.NeverReached {
+			self.Linked = append(self.Linked, e.Peer)
+		}
 		switch {
 		case strings.HasPrefix(e.PeerID, network.DrainPrefix), e.Kind == "hopwire":
 		case e.Kind != operate.NeverReached:
@@ -63,7 +77,7 @@ func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 		default:
 			// The address is a part of the configuration, which a peer may not learn.
 			self.Foreign = append(self.Foreign, operate.RosterEntry{
-				Name: "(a peer of " + own + ")",
+				Name: "(a peer of " + own + ")", Linked: isLink,
 				Silent: "connector " + cmp.Or(e.Connector, "NC") + " has never reached it; see hopwire" +
 					" status on " + own})
 		}

@@ -65,7 +65,7 @@ func (mg *management) bridges() []manage.Bridge {
 		rows[i].Backlog, rows[i].LagMs = x.Count, x.Lag.Milliseconds()
 	}
 	return slices.Concat(mg.b.discoveryRows(), rows[:outbound], unsupportedBridges(mg.b.config),
-		rows[outbound:listed], slices.DeleteFunc(rows[listed:], hasNoBacklog))
+		rows[outbound:listed], slices.DeleteFunc(rows[listed:], mg.b.mayStayAway))
 }
 
 // Status returns a snapshot of the broker.

@@ -85,6 +85,9 @@ func (b *Broker) watch(ctx context.Context) {
 		why = err.Error()
 		b.log.Error("stopping", "why", why)
 	}
+	if err == nil {
+		why += b.describeDiscards()
+	}
 	b.history.stop(why)
 	err = b.shutdown(err)
 	switch asked := b.stopWanted.Load(); {
@@ -129,6 +132,7 @@ func (b *Broker) shutdown(cause error) error {
 	if cause == nil {
 		cause = errors.Join(within(phaseTimeout+inquiry.LeaveTime+b.config.StopGracePeriod, b.evacuate),
 			runPhase(b.stopBridges), b.stopCore(), b.flush())
+		b.logDiscards()
 	}
 	b.group.Stop()
 	timeout := phaseTimeout

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"sync/atomic"
@@ -150,6 +152,9 @@ func (b *broker) roundTrip(ctx context.Context, path string, body []byte, accept
 	}
 	response, err := b.transport.RoundTrip(r)
 	if err != nil {
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+			err = fmt.Errorf("%w; a firewall may keep %s from that port", err, b.via)
+		}
 		return nil, message.Errorf(message.Unavailable, "%s does not answer: %w", b.base, err)
 	}
 	status := response.StatusCode

@@ -10,12 +10,15 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// Coverage says whether a result is that of the whole network.
+// Coverage says whether a result is that of the whole cluster or network.
 type Coverage struct {
 	// Complete is false if Unanswered is not empty, or Crossed is not 0.
 	Complete bool `json:"complete"`
 	// Unanswered has the brokers that could not be asked, or that have failed.
 	Unanswered manage.List[operate.Unanswered] `json:"unanswered"`
+	// Linked has the brokers of linked clusters. They are left out, unless the file of peers lists
+	// them.
+	Linked []string `json:"linked,omitempty"`
 	// Crossed counts the messages of the queue that crossed a bridge while the request ran.
 	Crossed int64 `json:"crossed,omitempty"`
 }
@@ -45,6 +48,9 @@ func (c *Coverage) Err() error {
 
 // Label names what a total is of, so that a part is not taken for the whole.
 func (c *Coverage) Label() string {
+	if c.Complete && len(c.Linked) > 0 {
+		return "this cluster, without the linked " + operate.SomeNames(c.Linked)
+	}
 	if c.Complete {
 		return "all brokers"
 	}
@@ -55,6 +61,7 @@ func (c *Coverage) Label() string {
 func (c *Coverage) Join(other *Coverage) {
 	c.Complete = c.Complete && other.Complete
 	c.Crossed += other.Crossed
+	c.Linked = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Linked, other.Linked))))
 	for _, u := range other.Unanswered {
 		isNamed := func(x operate.Unanswered) bool { return x.Broker == u.Broker }
 		if !slices.ContainsFunc(c.Unanswered, isNamed) {

@@ -80,8 +80,13 @@ func eachLine(ctx context.Context, api API, path string, f func(line []byte) err
 		return err
 	}
 	defer body.Close()
-	for lines := bufio.NewReader(body); ; {
+	unread := &io.LimitedReader{R: body}
+	for lines := bufio.NewReader(unread); ; {
+		unread.N = maxLineBytes
 		line, err := lines.ReadBytes('\n')
+		if err != nil && unread.N == 0 {
+			return message.Errorf(message.Unavailable, "it has sent a line that is longer than a message")
+		}
 		if errors.Is(err, io.EOF) && len(line) == 0 {
 			return nil
 		}

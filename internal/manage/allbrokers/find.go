@@ -59,9 +59,13 @@ func (n *Network) find(ctx context.Context, onlyLocal bool, wanted string) (*rou
 	}
 	r := &round{}
 	for _, e := range f.entries {
-		if e.broker != nil {
+		switch {
+		case e.broker != nil:
 			r.brokers = append(r.brokers, e.broker)
-		} else {
+		case e.Linked && f.listErr == nil && f.probeErr == nil:
+			// No listed address has failed, so the operator has not listed this broker.
+			r.linked = append(r.linked, e.Name)
+		default:
 			r.unanswered = append(r.unanswered, operate.Unanswered{Broker: e.Name, Why: e.why})
 		}
 	}

@@ -118,12 +118,13 @@ func list[T any, P part[T]](ctx context.Context, n *Network, path string, q List
 	query := url.Values{}
 	maps.Copy(query, q.Parameters)
 	query.Set("offset", "0")
-	query.Set("limit", "0")
+	wanted := 0
 	if q.Limit > 0 {
-		query.Set("limit", strconv.Itoa(min(q.Offset+q.Limit, maxListLimit)))
+		wanted = min(q.Offset+q.Limit, maxListLimit)
 	}
+	query.Set("limit", strconv.Itoa(wanted))
 	answers := askAll(ctx, r, r.brokers, func(ctx context.Context, b *broker) (*Page[T], error) {
-		return Get[Page[T]](ctx, b, path, query)
+		return getPage[T](ctx, b, path, query, wanted)
 	})
 	if len(answers) == 0 && r.refusal != nil {
 		return nil, r.refusal

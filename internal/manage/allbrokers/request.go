@@ -19,6 +19,9 @@ const Prefix = "/api/v1"
 // maxAnswerBytes limits an answer in JSON, and one event.
 const maxAnswerBytes = 256 << 20
 
+// maxLineBytes limits a line of an export. It suffices for a body of 100 MiB in Base64.
+const maxLineBytes = maxAnswerBytes
+
 const eventStream = "text/event-stream"
 
 // API is the JSON API of one broker.
@@ -111,4 +114,33 @@ func ProblemError(status int, document []byte) error {
 		kind = message.Unavailable
 	}
 	return message.Errorf(kind, "%.2000s", problem.Detail)
+}
+
+// getPage asks for a list of at most limit items, or with 0 for all. It refuses a longer answer
+// before it builds the items, which take far more memory than their JSON.
+func getPage[T any](ctx context.Context, api API, path string, query url.Values, limit int,
+) (*Page[T], error) {
+	raw, err := Get[struct {
+		Total int64
+		Items json.RawMessage
+	}](ctx, api, path, query)
+	if err != nil {
+		return nil, err
+	}
+	page := &Page[T]{Total: raw.Total}
+	items := json.NewDecoder(bytes.NewReader(raw.Items))
+	_, err = items.Token() // the opening bracket
+	for err == nil && items.More() {
+		if limit > 0 && len(page.Items) == limit {
+			return nil, message.Errorf(message.Unavailable, "it has answered with more than the %d items"+
+				" that it was asked for", limit)
+		}
+		var item T
+		err = items.Decode(&item)
+		page.Items = append(page.Items, item)
+	}
+	if err != nil {
+		return nil, errBrokenOff(err)
+	}
+	return page, nil
 }

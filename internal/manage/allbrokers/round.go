@@ -18,6 +18,7 @@ const maxParallel = 32
 type round struct {
 	brokers    []*broker // by name; one that fails is removed
 	unanswered []operate.Unanswered
+	linked     []string // see Coverage.Linked
 	// refusal is the first error that is about the request, and not about reaching a broker.
 	refusal error
 }
@@ -34,7 +35,7 @@ func (r *round) fail(b *broker, err error) {
 func (r *round) coverage() Coverage {
 	slices.SortStableFunc(r.unanswered,
 		func(x, y operate.Unanswered) int { return cmp.Compare(x.Broker, y.Broker) })
-	return Coverage{Complete: len(r.unanswered) == 0, Unanswered: r.unanswered}
+	return Coverage{Complete: len(r.unanswered) == 0, Unanswered: r.unanswered, Linked: r.linked}
 }
 
 // errNone returns the error of a request that has succeeded on no broker. It returns nil if an

@@ -36,6 +36,8 @@ type NetworkAttention struct {
 	Attention
 	Brokers    manage.List[string]     `json:"brokers"` // the one that was asked first
 	Unanswered manage.List[Unanswered] `json:"unanswered"`
+	// ByCause has the same findings, merged. It is nil before release 0.8.0.
+	ByCause *ByCause `json:"byCause,omitempty"`
 }
 
 // Finding is one thing that needs attention.
@@ -56,7 +58,20 @@ type Finding struct {
 	// Unconsumed means that this broker knows no consumer, so the cause may lie on another.
 	Unconsumed bool `json:"unconsumed,omitempty"`
 
+	// Why is the clause of Text that says why the messages wait, if Text has one.
+	Why string `json:"why,omitempty"`
+	// Absent names the broker whose absence may be the cause. AwayMs is how long that broker has been
+	// away at least, or 0 if that is unknown.
+	Absent string `json:"absent,omitempty"`
+	AwayMs int64  `json:"awayMs,omitempty"`
+	// Subscription is the name of the durable subscriptions that it is about. If they are abandoned,
+	// Covers counts the notices about single subscriptions for which this finding stands.
+	Subscription string `json:"subscription,omitempty"`
+	Covers       int    `json:"covers,omitempty"`
+
 	note string // ends Text, whatever the cause
+	// These are the lines that a check of the status adds to the Health, if any.
+	healthProblem, healthWarning string
 }
 
 // DestinationPart is the Part of a Finding about a destination or a durable subscription.
@@ -155,10 +170,15 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 	at := &Whereabouts{Broker: broker, Explanation: x, Consumers: consumers}
 	d := diagnosis{byName: map[string]*Whereabouts{broker: at}, at: at, row: &x.Rows[0]}
 	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
-		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed(), note: f.Note}
+		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed(), note: f.Note,
+		Subscription: f.Durable.Name}
 	out.SetCause(d.cause())
+	if f.Row.Reason == message.BridgeDown {
+		out.Absent = f.Peer
+	}
 	if f.Row.Reason == message.Expired {
 		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
+		out.Why = ""
 	}
 	if n := f.Row.Behind; n > 0 {
 		out.Text += "; the queue has " + plural.Of(n, "more message")
@@ -171,6 +191,7 @@ func (f *Finding) SetCause(c *Cause) {
 	f.Reason = c.Reason
 	f.Count = c.Count
 	f.Text = joinClauses(c.Sentence(""), "; ", f.note)
+	f.Why = c.Text
 	f.Fix = c.Fix
 }
 
@@ -195,7 +216,7 @@ func AttentionOf(m *Map, own *Attention) *NetworkAttention {
 	}
 	out.Add(meshDeploymentFindings(m)...)
 	for _, u := range m.Silent {
-		out.Add(Finding{Severity: manage.Warning, Broker: u.Broker, Part: "broker",
+		out.Add(Finding{Severity: manage.Warning, Broker: u.Broker, Part: "broker", Absent: u.Broker,
 			Text: "its state is unknown: " + u.Why,
 			Fix:  "run hopwire explain on that broker, and check the network to it"})
 	}

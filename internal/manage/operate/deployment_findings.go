@@ -9,7 +9,8 @@ import (
 // This file finds the hosts that do not run the newest deployment of their cluster.
 
 const (
-	deployFix = "run hopwire deploy for all hosts"
+	deployFix = "run hopwire deploy for all hosts; if the last deployment has failed, hopwire" +
+		" deploy --rollback takes it back"
 	editedFix = "take the edit into the cluster's folder with hopwire deploy --fetch, and then" +
 		" deploy; or discard the edit with hopwire deploy --overwrite"
 )

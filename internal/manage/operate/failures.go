@@ -32,7 +32,8 @@ func (v FailureView) Findings(failing []inspect.Failing, ofState []Finding) (all
 
 func (v FailureView) finding(x *inspect.Failing) Finding {
 	f := Finding{Severity: manage.SeverityName(x.Severity), Broker: v.Broker, Part: partOf(x.Reason),
-		Reason: string(x.Reason), Text: x.Text, Fix: x.Fix}
+		Reason: string(x.Reason), Text: x.Text, Fix: x.Fix, Subscription: x.Subscription,
+		Covers: x.Covers}
 	if v.Details {
 		f.Text = x.Sentence()
 	}

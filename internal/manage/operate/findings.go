@@ -78,7 +78,7 @@ func bridgeFindings(s *manage.Status) (all []Finding) {
 		if x.Away {
 			all = append(all, Finding{Severity: manage.Warning, Part: "bridge", Subject: x.Peer,
 				Reason: string(message.BridgeDown), Text: "the bridge from " + x.Peer + " is down",
-				Fix: restoreBridge(x.Peer)})
+				Fix: restoreBridge(x.Peer), Absent: x.Peer, AwayMs: x.SinceMs})
 		}
 	}
 	return all
@@ -99,8 +99,10 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 			RetiredPeer: b.RetiredPeer})
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
-		mayBeDead := b.PeerIsAway && !b.LoginRefused && b.State != bridge.Stopped.String()
-		if mayBeDead {
+		if !b.LoginRefused && b.State != bridge.Stopped.String() {
+			f.Absent = peer
+		}
+		if b.PeerIsAway && f.Absent != "" {
 			f.Fix += "; if " + peer + " is gone for good, run hopwire retire " + advice.Argument(peer)
 		}
 		if b.Backlog > 0 {
@@ -110,6 +112,10 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		reason := message.Reason(flow.Blocked)
 		f.Text = joinClauses(reason.Words(), ": ", flow.BlockedText)
 		f.Fix = reason.Releases()
+		if reason == message.RemoteSilent {
+			f.Absent = peer
+			f.AwayMs = b.SilentMs
+		}
 	case b.LagMs >= slowBridgeMs:
 		f.Severity = manage.Notice
 		f.Text = "the oldest message for this bridge has waited for " + roughly(b.LagMs)

@@ -21,6 +21,10 @@ type MapBroker struct {
 	Asked bool `json:"asked"`
 	// Local is set for the broker that has made the map.
 	Local bool `json:"local,omitempty"`
+	// Attention is the severity of its worst finding above a notice, or "". A finding about the
+	// absence of a broker counts for that broker, which is then Absent.
+	Attention string `json:"attention,omitempty"`
+	Absent    bool   `json:"absent,omitempty"`
 	// Report is nil unless Asked is set.
 	Report *MapReport `json:"report,omitempty"`
 }

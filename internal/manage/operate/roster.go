@@ -15,8 +15,14 @@ type RosterEntry struct {
 	Silent string `json:"silent,omitempty"`
 	// Unmanageable means that it is ActiveMQ, is of an older release, or has never been reached.
 	Unmanageable bool `json:"unmanageable,omitempty"`
+	// Linked means that it belongs to another cluster: each way to it crosses a connector whose name
+	// begins with LinkPrefix.
+	Linked bool `json:"linked,omitempty"`
 	Presentation
 }
+
+// LinkPrefix begins the name of the network connector that hopwire init --link writes.
+const LinkPrefix = "link-to-"
 
 // Presentation is what a broker says of itself for a Roster.
 type Presentation struct {

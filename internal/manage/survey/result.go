@@ -89,6 +89,7 @@ func (r *Result) Map() *operate.Map {
 	missing := r.whyMissing()
 	m.Silent = slices.DeleteFunc(slices.Clone(m.Unanswered),
 		func(u operate.Unanswered) bool { return u.Why != missing })
+	m.Judge()
 	return &m
 }
 

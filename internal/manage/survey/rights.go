@@ -212,6 +212,8 @@ func redactFindings(a *operate.Attention, permitted map[string]bool) {
 			f.Subject = ""
 			f.Unconsumed = false
 		}
+		*f = operate.Finding{Severity: f.Severity, Broker: f.Broker, Part: f.Part, Subject: f.Subject,
+			Reason: f.Reason, Limit: f.Limit, Count: f.Count, Unconsumed: f.Unconsumed}
 		f.Text = cmp.Or(message.Reason(f.Reason).Words(), "this broker may not learn the cause")
 		f.Fix = "hopwire explain on that broker has the details"
 	}

@@ -12,6 +12,8 @@ type Self struct {
 	operate.Presentation
 	// Foreign has the broker's peers that are ActiveMQ, or that it has never reached.
 	Foreign []operate.RosterEntry `json:"foreign,omitempty"`
+	// Linked names the broker's peers that belong to another cluster.
+	Linked []string `json:"linked,omitempty"`
 }
 
 // The reasons why a broker of an older release does not answer.
@@ -24,7 +26,9 @@ const (
 func (r *Result) Roster() *operate.Roster {
 	roster := &operate.Roster{}
 	listed, reported := map[string]bool{}, map[string]bool{}
+	isOwn := r.ownCluster()
 	add := func(e operate.RosterEntry) {
+		e.Linked = e.Linked || (e.ID != "" && !isOwn[e.Name])
 		if key := cmp.Or(e.ID, e.Name); !listed[key] {
 			listed[key] = true
 			roster.Brokers = append(roster.Brokers, e)
@@ -50,12 +54,30 @@ func (r *Result) Roster() *operate.Roster {
 		}
 		for _, e := range x.Self.Foreign {
 			add(operate.RosterEntry{Name: e.Name, Silent: cmp.Or(e.Silent, "it is not Hopwire"),
-				Unmanageable: true})
+				Unmanageable: true, Linked: e.Linked || !isOwn[x.Name]})
 		}
 	}
 	slices.SortStableFunc(roster.Brokers[1:],
 		func(x, y operate.RosterEntry) int { return cmp.Compare(x.Name, y.Name) })
 	return roster
+}
+
+// ownCluster has the names of the brokers that can be reached without a link to another cluster.
+func (r *Result) ownCluster() map[string]bool {
+	isOwn := map[string]bool{r.reports[0].Name: true}
+	for todo := []*Report{r.reports[0]}; len(todo) > 0; todo = todo[1:] {
+		x := todo[0]
+		for _, p := range x.Peers {
+			if isOwn[p.Name] || (x.Self != nil && slices.Contains(x.Self.Linked, p.Name)) {
+				continue
+			}
+			isOwn[p.Name] = true
+			if i, hasReported := r.index[p.ID]; hasReported {
+				todo = append(todo, r.reports[i])
+			}
+		}
+	}
+	return isOwn
 }
 
 func silentEntry(b Broker, why string) operate.RosterEntry {
