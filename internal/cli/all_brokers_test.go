@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -37,14 +38,23 @@ type generatedMesh struct {
 	logs      []*wait.Output
 }
 
-func startGeneratedMesh(t *testing.T, size int) *generatedMesh {
+// generatedMeshes counts the meshes of this process, which may run at the same time.
+var generatedMeshes atomic.Int32
+
+func newGeneratedMesh(t *testing.T, size int) *generatedMesh {
 	m := &generatedMesh{t: t}
 	// The files have fixed ports, so each process of tests takes addresses of its own.
 	subnet := fmt.Sprintf("127.%d.%d.", 100+os.Getpid()/256%100, os.Getpid()%256)
+	first := 10*int(generatedMeshes.Add(1)%25) + 1
 	for i := range size {
-		m.hosts = append(m.hosts, fmt.Sprint(subnet, i+1))
+		m.hosts = append(m.hosts, fmt.Sprint(subnet, first+i))
 	}
 	m.dir = newCluster(t, "--mesh", "--hosts", strings.Join(m.hosts, ","))
+	return m
+}
+
+func (m *generatedMesh) start() {
+	t := m.t
 	for _, host := range m.hosts {
 		log := &wait.Output{}
 		cmd := broker.Command(t, "start", filepath.Join(m.dir, host, "conf", "activemq.xml"))
@@ -54,7 +64,6 @@ func startGeneratedMesh(t *testing.T, size int) *generatedMesh {
 		m.processes = append(m.processes, p)
 		m.logs = append(m.logs, log)
 	}
-	return m
 }
 
 // asOperator adds the one address that the operator knows, and the login.
@@ -68,18 +77,24 @@ func (m *generatedMesh) asApplication(host int, args ...string) []string {
 		"--password-file", m.dir+"/applications/password", "--ca", m.dir+"/applications/ca.pem")
 }
 
-func (m *generatedMesh) expect(code int, pattern, line string) {
-	m.t.Helper()
+// withHosts replaces HOST0, HOST1 and so on in a pattern.
+func (m *generatedMesh) withHosts(pattern string) string {
 	for i, host := range m.hosts {
 		pattern = strings.ReplaceAll(pattern, fmt.Sprint("HOST", i), regexp.QuoteMeta(host))
 	}
-	expect(m.t, code, pattern, m.asOperator(strings.Fields(line)...)...)
+	return pattern
+}
+
+func (m *generatedMesh) expect(code int, pattern, line string) {
+	m.t.Helper()
+	expect(m.t, code, m.withHosts(pattern), m.asOperator(strings.Fields(line)...)...)
 }
 
 func TestAnOperatorManagesAMeshOfSixThroughOneAddress(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	m := startGeneratedMesh(t, 6)
+	m := newGeneratedMesh(t, 6)
+	m.start()
 	repeatUntil(t, exitDone, `\A(broker [^\n]*\n){6}all brokers`,
 		always(m.asOperator("list", "queues", "--all-brokers")...))
 	for i := range m.hosts {

@@ -116,7 +116,8 @@ type grammar struct {
 
 // description is the introduction of hopwire --help.
 const description = "Hopwire is a message broker that replaces ActiveMQ Classic one broker at a" +
-	" time. It reads activemq.xml, serves OpenWire clients, and bridges to and from ActiveMQ.\n\n" +
+	" time. It reads activemq.xml, serves OpenWire, STOMP, MQTT and AMQP clients, and bridges" +
+	" to and from ActiveMQ.\n\n" +
 	"A destination is queue://NAME or topic://NAME, or as in STOMP /queue/NAME or /topic/NAME. A" +
 	" plain NAME is a queue. A duration has a unit: 500ms, 10s, 5m, 2h, 1d.\n\n" +
 	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +

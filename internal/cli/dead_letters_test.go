@@ -11,7 +11,7 @@ func TestDeadLettersReadsTheQueuesOfEveryStrategy(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Policy: `<policyEntry queue=">"
 		expireMessagesPeriod="50"><deadLetterStrategy><individualDeadLetterStrategy queuePrefix="failed."
 		processNonPersistent="true"/></deadLetterStrategy></policyEntry>`})
-	expect(t, exitFailed, `no running broker has a dead letter queue`, "dead-letters")
+	expect(t, exitDone, `There are no dead letters`, "dead-letters")
 	sendTo(t, b.URL(), "sound")
 	for _, queue := range []string{"pay", "ship"} {
 		expect(t, exitDone, `sent`, "producer", "--brokerUrl="+b.URL(), queue, "--messageCount=2",

@@ -19,6 +19,7 @@ import (
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 )
 
 // explainCommand is hopwire explain.
@@ -112,7 +113,11 @@ func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*
 	for _, cause := range l.causes {
 		c.staysLocal = cause.Reason == string(message.NoConsumer)
 		c.hasCause = true
-		explanation.PrintCause(out, cause)
+		shown := *cause
+		if len(brokers) > 1 {
+			shown.Fix = operate.SelectBrokers(cause.Fix, []string{cause.Broker})
+		}
+		explanation.PrintCause(out, &shown)
 	}
 	for _, x := range found {
 		c.print(out, x)

@@ -31,6 +31,7 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 			return fetchAttention(ctx, a, c.Local)
 		})
 	all := operate.MergeAttention(answers)
+	all.ByCause = operate.MergeByCause(all, len(brokers) > 1)
 	switch {
 	case c.JSON:
 		command.WriteJSON(out, all)
@@ -74,20 +75,24 @@ func (c *explainCommand) printAttention(out io.Writer, all *operate.NetworkAtten
 	if len(all.Brokers) <= maxNamedBrokers {
 		where = plural.Form(len(all.Brokers), "broker ", "brokers ") + strings.Join(all.Brokers, ", ")
 	}
-	if all.Total() == 0 {
+	merged := all.ByCause
+	counts := operate.Attention{Critical: merged.Critical, Warnings: merged.Warnings,
+		Notices: merged.Notices}
+	if counts.Total() == 0 {
 		terminal.Fprintf(out, "Nothing needs attention on %s.\n", where)
 	} else {
-		terminal.Fprintf(out, "On %s: %s.\n", where, explanation.CountFindings(&all.Attention))
+		terminal.Fprintf(out, "On %s: %s.\n", where, explanation.CountFindings(&counts))
 	}
-	shown, _ := firstFew(c.All, all.Findings, maxListed)
-	for i := range shown {
-		explanation.PrintFinding(out, &shown[i])
+	shown, _ := firstFew(c.All, merged.Findings, maxListed)
+	for _, m := range shown {
+		m.Broker = operate.SomeNames(m.Brokers)
+		explanation.PrintFinding(out, &m.Finding)
 	}
 	how := "hopwire explain --all"
-	if len(shown) == len(all.Findings) {
+	if len(shown) == len(merged.Findings) {
 		how = "hopwire explain --local --all on each broker, or the console's lists"
 	}
-	andMore(out, all.Total()-len(shown), "finding", "", how)
+	andMore(out, counts.Total()-len(shown), "finding", "", how)
 	if len(all.Unanswered) > 0 {
 		terminal.Fprintln(out, "")
 		printUnanswered(out, all.Unanswered)

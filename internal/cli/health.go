@@ -52,7 +52,7 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 			err = errors.Join(err, h.err)
 		}
 		if !c.JSON {
-			h.print(s.Out, c.Strict && isCritical)
+			h.print(s.Out, isCritical)
 		}
 	}
 	if failed && err == nil {
@@ -61,13 +61,13 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
-func (h *healthReport) print(out io.Writer, failsStrict bool) {
+func (h *healthReport) print(out io.Writer, isCritical bool) {
 	state := "is healthy"
 	switch {
 	case !h.Healthy:
 		state = "is not healthy"
-	case failsStrict:
-		state = "has " + plural.Of(h.Attention.Critical, "critical finding")
+	case isCritical:
+		state = "is running, with " + plural.Of(h.Attention.Critical, "critical finding")
 	}
 	terminal.Fprintf(out, "broker %s%s %s\n", h.Broker,
 		command.TextIf(h.Member != "", " at "+h.Member), state)

@@ -118,8 +118,9 @@ func TestOnlyStrictHealthFailsForACriticalFinding(t *testing.T) {
 		"--strict")
 	sendTo(t, b.URL(), "two")
 	const critical = `\n  critical: broker: the policy for queue://> refuses new`
-	expect(t, exitDone, `is healthy`+critical, "health")
-	expect(t, exitFailed, `broker b has 1 critical finding`+critical, "health", "--strict")
+	const running = `broker b is running, with 1 critical finding`
+	expect(t, exitDone, running+critical, "health")
+	expect(t, exitFailed, running+critical, "health", "--strict")
 	expect(t, exitFailed, `"healthy": true,.*"critical": 1,.*"limit": "destinations"`, "health",
 		"--strict", "--json")
 	expect(t, exitUsage, `--strict`, "health", "--strict", "--probe", "live")

@@ -13,7 +13,7 @@ import (
 )
 
 // activeMQCommands maps ActiveMQ's commands to their equivalents. A user may follow a hint without
-// reading further, so no hint names a command that deletes messages.
+// reading further, so no hint names a command that deletes messages unless the word asks for that.
 var activeMQCommands = map[string]string{
 	"bstat": "use hopwire status for brokers, and hopwire explain for waiting messages",
 	"dstat": "use hopwire status to list destinations",
@@ -33,10 +33,12 @@ var guessedCommands = []struct{ words, hint string }{
 	{"req request", "use hopwire send --reply DESTINATION BODY"},
 	{"sub subscribe watch listen follow",
 		"use hopwire tail DESTINATION, which takes no messages from a queue"},
-	{"consume receive recv read get peek cat view show messages",
+	{"consume receive recv", "use hopwire browse QUEUE to see the messages, or hopwire" +
+		" consumer QUEUE to take them out of the queue"},
+	{"read get peek cat view show messages",
 		"use hopwire browse QUEUE for the waiting messages, or hopwire tail QUEUE for new ones"},
 	{"ls queue queues topic topics destinations list_queues",
-		"use hopwire status for queues and topics, or hopwire list for clients"},
+		"use hopwire list queues, or hopwire list topics"},
 	{"connections list_connections clients", "use hopwire list connections"},
 	{"consumers list_consumers subscribers", "use hopwire list consumers"},
 	{"producers", "use hopwire list producers"},

@@ -26,6 +26,13 @@ var localCommands = map[string]string{
 	"remove-durable": "a client id and a name",
 }
 
+// networkHints say how the commands without --all-brokers cover a network.
+var networkHints = map[string]string{
+	"explain": "it asks the whole network anyway, unless you give --local",
+	"status": "it shows each broker on this machine, or those of --url and $HOPWIRE_ADMIN_URL; for a" +
+		" whole network, use hopwire map or hopwire list queues --all-brokers",
+}
+
 var negativeValue = regexp.MustCompile(`^(--\w+): expected (?:int|time) value but got "(-\d\w*)"`)
 
 // addressFlags are the flags by which a command of Hopwire or of another broker finds its broker.
@@ -82,6 +89,9 @@ func explainParseError(err error, node *kong.Node) error {
 	if parts := unknownFlag.FindStringSubmatch(err.Error()); parts != nil {
 		if hint := addressHint(node); hint != "" && slices.Contains(addressFlags, parts[1]) {
 			return command.UsageError(fmt.Sprintf("%s has no %s: it %s", verb, parts[1], hint))
+		}
+		if hint := networkHints[verb]; hint != "" && parts[1] == "--all-brokers" {
+			return command.UsageError(verb + " has no --all-brokers: " + hint)
 		}
 	}
 	if parts := extraArgument.FindStringSubmatch(err.Error()); parts != nil &&

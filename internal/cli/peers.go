@@ -82,7 +82,8 @@ type retireCommand struct {
 // Run retires a peer. One broker that knows it suffices, because that tells the others.
 func (c *retireCommand) Run(ctx context.Context, s *command.Streams) error {
 	reports, err := readPeers(ctx, c.Flags)
-	if err != nil {
+	// The broker to retire is among the hosts of admin/env.sh, and does not answer.
+	if err != nil && (len(reports) == 0 || message.KindOf(err) != message.Unavailable) {
 		return err
 	}
 	teller, isLinked, err := c.choose(reports)

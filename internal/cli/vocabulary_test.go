@@ -217,7 +217,8 @@ func TestAWrongCommandSuggestsTheRightOne(t *testing.T) {
 	t.Parallel()
 	for word, want := range map[string]string{
 		"pub": "use hopwire send", "publish": "use hopwire send", "sub": "use hopwire tail",
-		"subscribe": "use hopwire tail", "queues": "use hopwire status", "ls": "use hopwire status",
+		"subscribe": "use hopwire tail", "queues": "use hopwire list queues",
+		"ls":     "use hopwire list queues",
 		"statsu": "did you mean status", "Browse": "did you mean browse",
 		"expl": "did you mean explain", "deadletters": "did you mean dead-letters",
 		"frob": "hopwire help lists the commands",

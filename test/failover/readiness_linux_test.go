@@ -114,7 +114,7 @@ func TestASlaveThatIsNotReadyToTakeOverIsAFinding(t *testing.T) {
 	w.expect(valid.client("send", "orders", "served"), 0)
 
 	valid.expireIn(-time.Minute)
-	valid.awaitOutput("health", "is healthy", "critical", "no client that verifies it can connect",
+	valid.awaitOutput("health", "is running", "critical", "no client that verifies it can connect",
 		"CERTIFICATE_EXPIRY")
 	w.expect(valid.local("health", "--strict"), 1, "1 critical finding")
 	w.expect(expired.local("health", "--strict"), 0)

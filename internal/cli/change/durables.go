@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/target"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
 
@@ -61,10 +62,54 @@ func (c *AdoptDurable) Run(ctx context.Context, s *command.Streams) error {
 type RemoveDurable struct {
 	oneDurable
 	command.ForceFlag
+	Offline bool `help:"Delete all offline subscriptions with this name. Give a topic for clientID."`
+}
+
+// removeOffline deletes a topic's subscriptions of one name that have no subscriber.
+func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) error {
+	topic, _ := message.ParseDestination(c.ClientID, message.Topic)
+	what := "offline subscriptions " + c.Name + " of " + topic.String()
+	clientIDs := map[string][]string{} // by the broker's id
+	brokers, text, err := c.BrokersWith(ctx, what, subscriptionsOf, func(st *manage.Status) string {
+		var messages int64
+		for i := range st.Subscriptions {
+			x := &st.Subscriptions[i]
+			isOffline := x.Consumer == "" && x.Peer == "" && x.RemoteMembers == 0
+			if isOffline && x.Name == c.Name && x.Destination == topic.String() {
+				clientIDs[st.ID] = append(clientIDs[st.ID], x.ClientID)
+				messages += x.Size
+			}
+		}
+		count := len(clientIDs[st.ID])
+		return command.TextIf(count > 0,
+			plural.Of(count, "subscription")+", "+plural.Of(messages, "message"))
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.Confirm(ctx, s, "delete the "+what+" on "+text); err != nil {
+		return err
+	}
+	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
+		st, err := a.Status(ctx)
+		if err != nil {
+			return "", err
+		}
+		// The broker refuses to delete a subscription whose subscriber has come back meanwhile.
+		for i, id := range clientIDs[st.ID] {
+			if _, err := a.RemoveDurable(ctx, id, c.Name); err != nil {
+				return "", fmt.Errorf("after %s: %w", plural.Of(i, "subscription"), err)
+			}
+		}
+		return plural.Of(len(clientIDs[st.ID]), "subscription") + " deleted", nil
+	})
 }
 
 // Run deletes a durable subscription.
 func (c *RemoveDurable) Run(ctx context.Context, s *command.Streams) error {
+	if c.Offline {
+		return c.removeOffline(ctx, s)
+	}
 	brokers, text, err := c.find(ctx)
 	if err != nil {
 		return err

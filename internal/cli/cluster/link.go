@@ -13,6 +13,7 @@ import (
 
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/java/properties"
+	"hopwire/internal/manage/operate"
 )
 
 // A link is a duplex bridge from one cluster, the spoke, to the clients' OpenWire port of another,
@@ -107,7 +108,7 @@ func linkTrustFile(hub *Cluster) string { return LinkTrustPrefix + hub.name + ".
 
 // These begin the name of a link's network connector, and the name of its trust store.
 const (
-	LinkPrefix      = "link-to-"
+	LinkPrefix      = operate.LinkPrefix
 	LinkTrustPrefix = "link-"
 )
 

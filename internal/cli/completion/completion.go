@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"hopwire/internal/domain/message"
 )
 
 // flagsOf returns the visible flags of a command, with --help.
@@ -31,11 +33,23 @@ func commandNames(app *kong.Application) string {
 	return strings.Join(names, " ")
 }
 
+func reasonCodes() string {
+	var codes []string
+	for _, group := range message.ReasonGroups() {
+		for _, r := range group.Texts {
+			codes = append(codes, string(r.Reason))
+		}
+	}
+	return strings.Join(codes, " ")
+}
+
 // firstArgument returns the choices for a command's first argument, or "".
 func firstArgument(app *kong.Application, command *kong.Node) string {
 	switch {
 	case command.Name == "help":
-		return commandNames(app)
+		return commandNames(app) + " " + reasonCodes()
+	case command.Name == "list":
+		return "queues topics connections consumers producers durables jobs"
 	case len(command.Positional) > 0:
 		return choices(command.Positional[0])
 	}

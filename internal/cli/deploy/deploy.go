@@ -205,6 +205,9 @@ func (d *deployment) printWarnings() {
 			strings.Join(skipped, ", "))
 	}
 	for _, h := range d.hosts {
+		for _, line := range h.discards() {
+			terminal.Fprintf(d.out, "warning: the restart on %s discards %s\n", h.name, line)
+		}
 		for _, flaw := range h.before.flaws {
 			terminal.Fprintf(d.out, "warning: the broker on %s already %s\n", h.name, flaw)
 		}

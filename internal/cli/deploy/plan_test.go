@@ -178,3 +178,16 @@ func TestAMemberRestartsOnlyIfTheOtherVotersAreAMajority(t *testing.T) {
 		t.Error("a member may restart during an election")
 	}
 }
+
+func TestThePlanOfARestartCountsTheMessagesThatItDiscards(t *testing.T) {
+	h := runningHost(files{})
+	h.status = &status{Status: manage.Status{Destinations: []manage.Destination{
+		{Name: "queue://orders", Size: 5}, {Name: "queue://mails", Size: 301, NonPersistent: 300}}}}
+	if got := h.discards(); got != nil {
+		t.Errorf("without a restart, the plan discards %q", got)
+	}
+	h.restartFor = []string{"--restart"}
+	if got := fmt.Sprint(h.discards()); got != "[300 non-persistent messages of queue://mails]" {
+		t.Errorf("the plan discards %s", got)
+	}
+}

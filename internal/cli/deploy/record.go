@@ -78,7 +78,7 @@ func (r *record) entry() string { return fmt.Sprintf("%06d-%s", r.Number, r.ID) 
 func (r *record) dir() string { return deploymentsDir + "/" + r.entry() + "/conf" }
 
 func (r *record) String() string {
-	return fmt.Sprintf("deployment %d by %s at %s", r.Number, r.Author,
+	return fmt.Sprintf("deployment %d by %.100s at %s", r.Number, r.Author,
 		timeText(time.UnixMilli(r.TimeMs)))
 }
 

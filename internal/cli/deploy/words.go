@@ -21,7 +21,7 @@ import (
 // changes lists each change once, even if all hosts have it. connections is by user, and may be
 // nil.
 func (d *deployment) changes(connections map[string]int) (all []string) {
-	if d.record != nil && d.isRollback {
+	if d.record != nil && d.isRollback && len(d.record.Changes) > 0 {
 		all = append(all, d.record.Changes[0])
 	}
 	for _, h := range d.hosts {
@@ -75,6 +75,37 @@ func (h *host) changesInWords(connections map[string]int) (all []string) {
 	return all
 }
 
+// maxNamedDiscards limits the queues that a plan names for each host.
+const maxNamedDiscards = 10
+
+// discards describes the non-persistent messages that the host's restart would discard now.
+func (h *host) discards() (lines []string) {
+	if h.status == nil || !h.restarts() {
+		return nil
+	}
+	var others int64
+	for i := range h.status.Destinations {
+		switch q := &h.status.Destinations[i]; {
+		case q.NonPersistent == 0:
+		case len(lines) < maxNamedDiscards:
+			lines = append(lines, plural.Of(q.NonPersistent, "non-persistent message")+" of "+q.Name)
+		default:
+			others += q.NonPersistent
+		}
+	}
+	if others > 0 {
+		lines = append(lines, plural.Of(others, "non-persistent message")+" of other queues")
+	}
+	return lines
+}
+
+func membersOf(b *config.Broker) map[string]bool {
+	if b.Persistence.Replication == nil {
+		return nil
+	}
+	return setOf(b.Persistence.Replication.Members())
+}
+
 func setOf(names []string) map[string]bool {
 	set := map[string]bool{}
 	for _, name := range names {
@@ -114,6 +145,7 @@ func configChanges(oldConfig, newConfig *config.Config, connections map[string]i
 		"networkConnectors":       listChanges("network connector", networksOf(old), networksOf(now)),
 		"destinationPolicy":       listChanges("the policy for", policiesOf(old), policiesOf(now)),
 		"destinationInterceptors": listChanges("the forwarding rule for", rulesOf(old), rulesOf(now)),
+		"persistenceAdapter":      listChanges("the member", membersOf(old), membersOf(now)),
 		"systemUsage":             limitChanges(&old.Usage, &now.Usage),
 	}
 	var all []string

@@ -96,15 +96,11 @@ func readMatching(ctx context.Context, brokers []*target.Broker, pattern message
 		return reports, err
 	})
 	reports := defaultQueueFirst(slices.Concat(lists...))
-	if err != nil || len(reports) > 0 {
+	if err != nil || len(reports) > 0 || pattern.IsZero() {
 		return reports, err
 	}
-	what := "a dead letter queue"
-	if !pattern.IsZero() {
-		what = "a queue that matches " + pattern.String()
-	}
-	return nil, message.Errorf(message.NotFound, "no running broker has %s (asked: %s)", what,
-		target.Names(brokers))
+	return nil, message.Errorf(message.NotFound,
+		"no running broker has a queue that matches %s (asked: %s)", pattern, target.Names(brokers))
 }
 
 // defaultQueueFirst gives the reports of ActiveMQ.DLQ the places that they have without the others,

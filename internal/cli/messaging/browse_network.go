@@ -50,6 +50,10 @@ func (c *Browse) selection() (_ target.Flags, isManaged bool, err error) {
 	if c.HTTP != "" {
 		f.URLs = []string{c.HTTP}
 	}
+	hasClientURL := !isDefaultURL(c.URL) || os.Getenv(urlVariable) != "" || c.Broker != nil
+	if os.Getenv(target.AdminURLVariable) != "" && !hasClientURL && !f.Named() {
+		c.AllBrokers = true // A broker on this machine is not the one that the operator means.
+	}
 	isManaged = c.AllBrokers || f.Named()
 	if isManaged && (!isDefaultURL(c.URL) || (c.Broker != nil && f.Broker == nil)) {
 		return f, false, command.UsageError("--brokerUrl is a client's address, which reaches one" +

@@ -22,7 +22,7 @@ type Consumer struct {
 	dialFlags
 	oneDestination
 	Selector    string `short:"s" aliases:"msgsel" placeholder:"SELECTOR" help:"@messagesSelector"`
-	Count       *int64 `name:"messageCount" aliases:"limit" placeholder:"N" help:"@consumerCount"`
+	Count       *int64 `name:"messageCount" short:"n" aliases:"limit,count" help:"@consumerCount"`
 	Sleep       millis `name:"sleep" placeholder:"MS" help:"Milliseconds to wait after each message."`
 	AckMode     string `name:"ackMode" default:"AUTO_ACKNOWLEDGE" help:"@consumerAckMode"`
 	Transacted  yesNo  `help:"Same as --ackMode SESSION_TRANSACTED."`

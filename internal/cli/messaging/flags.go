@@ -3,6 +3,7 @@ package messaging
 import (
 	"context"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire/client"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 )
 
@@ -36,7 +38,10 @@ func (y *yesNo) Decode(ctx *kong.DecodeContext) error {
 }
 
 // millis is a duration option in milliseconds, as in ActiveMQ's commands, or with a unit.
-type millis struct{ time.Duration }
+type millis struct {
+	time.Duration
+	lacksUnit bool
+}
 
 // Decode implements kong.MapperValue.
 func (m *millis) Decode(ctx *kong.DecodeContext) error {
@@ -51,6 +56,7 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 			return fmt.Errorf("%s is out of range; use 0 to %d milliseconds", word, most)
 		}
 		m.Duration = time.Duration(n) * time.Millisecond
+		m.lacksUnit = true
 		return nil
 	}
 	m.Duration, err = command.ParseDuration(word)
@@ -59,6 +65,14 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 			word)
 	}
 	return nil
+}
+
+// noteUnit prints a hint if a number without a unit was probably meant as seconds.
+func (m *millis) noteUnit(out io.Writer, flag string) {
+	const largestSuspect = 3600
+	if n := m.Milliseconds(); m.lacksUnit && n > 0 && n <= largestSuspect {
+		terminal.Fprintf(out, "note: %s %d means %[2]d milliseconds; for seconds, write %[2]ds\n", flag, n)
+	}
 }
 
 // dialFlags are the options of commands that connect as a client.

@@ -27,6 +27,7 @@ type Send struct {
 	Priority   int      `aliases:"messagePriority" default:"4" help:"Priority, 0 to 9."`
 	TTL        millis   `name:"ttl" aliases:"msgTTL" placeholder:"TIME" help:"@sendTTL"`
 	GroupID    string   `name:"group-id" aliases:"msgGroupID" placeholder:"ID" help:"@producerGroupID"`
+	Delay      millis   `placeholder:"TIME" help:"Let the broker's scheduler deliver it this much later."`
 
 	Reply   bool          `help:"Wait for the answer, and print it."`
 	Timeout time.Duration `default:"10s" help:"With --reply, how long to wait. 0 waits forever."`
@@ -89,6 +90,11 @@ func (c *Send) message(ctx context.Context, s *command.Streams) (*client.Message
 		m = client.NewText(string(body))
 	}
 	m.GroupID = c.GroupID
+	if c.Delay.Duration > 0 {
+		_ = m.SetProperty("AMQ_SCHEDULED_DELAY", c.Delay.Milliseconds()) // An int64 is always valid.
+	}
+	c.TTL.noteUnit(s.Err, "--ttl")
+	c.Delay.noteUnit(s.Err, "--delay")
 	for _, set := range setters {
 		_ = set(m) // parseProperties has tried it
 	}
