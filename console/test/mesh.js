@@ -31,6 +31,17 @@ async function openOrders(page) {
   await see(page.locator(".stats"), /^30$/);
 }
 
+step("a mesh opens with each cause once, its totals and its machines", async (page) => {
+  await visit(page, "");
+  await see(page.getByLabel("Needs attention"), "orders on 6 brokers", /30 messages on 6 brokers/);
+  await see(page, "Total backlog", "Total rates");
+  await rows(page, 6);
+  await press(page, "Map");
+  await page.getByRole("button", { name: /^mq6, / }).waitFor();
+  // Its links are idle, once the last advisories have crossed.
+  await page.locator(".link").first().waitFor({ state: "detached" });
+});
+
 step("one order is found on whichever broker has it", async (page) => {
   await openOrders(page);
   await page.getByLabel("Text in the body").fill("mq5-3");
@@ -148,6 +159,10 @@ step("a broker that is gone is named in lists, searches and actions", async (pag
   assert.deepEqual(await onEach(page, "orders", "size", 5), [0, 0, 0, 0, 0]);
   await visit(page, "", { view: "machines" });
   await see(row(page, "mq6"), "no answer");
+  await visit(page, "", { view: "map" });
+  await see(page.getByLabel("Needs attention"), /mq6 has not answered for/);
+  await page.locator('.broker.bad[data-broker="mq6"]').waitFor();
+  assert.equal(await page.locator(".broker.bad").count(), 1);
 });
 
 after(() => browser.close());

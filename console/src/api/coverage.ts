@@ -7,6 +7,8 @@ import type { Unanswered } from "./schema";
 export interface Coverage {
   complete?: boolean;
   unanswered?: Unanswered[];
+  /** linked has the brokers of linked clusters, which a complete answer leaves out. */
+  linked?: string[];
   /** crossed counts the messages that crossed a bridge meanwhile, and may have been missed. */
   crossed?: number;
 }

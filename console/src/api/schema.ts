@@ -275,6 +275,7 @@ export interface AllApplied {
   examined: number;
   inDoubt: number;
   inFlight: number;
+  linked?: string[];
   notRetried: number;
   rejected?: number;
   total: number;
@@ -300,6 +301,7 @@ export interface AllBrokers {
   brokers: AllReached[];
   complete: boolean;
   crossed?: number;
+  linked?: string[];
   unanswered: Unanswered[];
 }
 
@@ -307,6 +309,7 @@ export interface AllChanged {
   brokers: AllFrom[];
   complete: boolean;
   crossed?: number;
+  linked?: string[];
   unanswered: Unanswered[];
 }
 
@@ -380,6 +383,7 @@ export interface AllDestination {
   messageBytes: Summary;
   name: string;
   networkConsumers: number;
+  nonPersistent?: number;
   oldestAtLeast?: boolean;
   oldestMs: number;
   outPerSecond: number;
@@ -406,6 +410,7 @@ export interface AllDestinationPage {
   complete: boolean;
   crossed?: number;
   items: AllDestination[];
+  linked?: string[];
   messages: number;
   total: number;
   unanswered: Unanswered[];
@@ -515,6 +520,7 @@ export interface AllMessagePage {
   complete: boolean;
   crossed?: number;
   items: AllMessage[];
+  linked?: string[];
   more: boolean;
   total: number;
   unanswered: Unanswered[];
@@ -542,6 +548,7 @@ export interface AllOneDestination {
   complete: boolean;
   crossed?: number;
   destination?: AllDestination;
+  linked?: string[];
   unanswered: Unanswered[];
 }
 
@@ -550,6 +557,7 @@ export interface AllPageConnection {
   complete: boolean;
   crossed?: number;
   items: AllConnection[];
+  linked?: string[];
   total: number;
   unanswered: Unanswered[];
 }
@@ -559,6 +567,7 @@ export interface AllPageConsumer {
   complete: boolean;
   crossed?: number;
   items: AllConsumer[];
+  linked?: string[];
   total: number;
   unanswered: Unanswered[];
 }
@@ -568,6 +577,7 @@ export interface AllPageDurable {
   complete: boolean;
   crossed?: number;
   items: AllDurable[];
+  linked?: string[];
   total: number;
   unanswered: Unanswered[];
 }
@@ -577,6 +587,7 @@ export interface AllPageJob {
   complete: boolean;
   crossed?: number;
   items: AllJob[];
+  linked?: string[];
   total: number;
   unanswered: Unanswered[];
 }
@@ -586,6 +597,7 @@ export interface AllPageProducer {
   complete: boolean;
   crossed?: number;
   items: AllProducer[];
+  linked?: string[];
   total: number;
   unanswered: Unanswered[];
 }
@@ -608,6 +620,7 @@ export interface AllPurged {
   dropped: number;
   inDoubt: number;
   inFlight: number;
+  linked?: string[];
   parkedSends: number;
   scheduled?: number;
   transacted: number;
@@ -635,6 +648,7 @@ export interface AllRemoved {
   crossed?: number;
   dropped: number;
   inDoubt: number;
+  linked?: string[];
   remark?: string;
   unanswered: Unanswered[];
 }
@@ -653,6 +667,7 @@ export interface AllSearchResult {
   examined: number;
   groups: DeadLetterGroup[];
   items: AllMatch[];
+  linked?: string[];
   matched: number;
   maxSequences: string[];
   total: number;
@@ -744,6 +759,13 @@ export interface Bridge {
   unseen?: string;
   uri: string;
   wireBytes?: number;
+}
+
+export interface ByCause {
+  critical: number;
+  findings: MergedFinding[];
+  notices: number;
+  warnings: number;
 }
 
 export interface Cause {
@@ -894,6 +916,7 @@ export interface Destination {
   inFlight: number;
   name: string;
   networkConsumers: number;
+  nonPersistent?: number;
   parkedSends: number;
   paused?: boolean;
   producers: number;
@@ -928,6 +951,7 @@ export interface DestinationDetail {
   messageBytes: Summary;
   name: string;
   networkConsumers: number;
+  nonPersistent?: number;
   oldestAtLeast?: boolean;
   oldestMs: number;
   outPerSecond: number;
@@ -1058,16 +1082,21 @@ export interface Field {
 }
 
 export interface Finding {
+  absent?: string;
+  awayMs?: number;
   broker: string;
   count: number;
+  covers?: number;
   fix: string;
   limit?: string;
   part: string;
   reason?: string;
   severity: string;
   subject?: string;
+  subscription?: string;
   text: string;
   unconsumed?: boolean;
+  why?: string;
 }
 
 export interface Flow {
@@ -1238,7 +1267,9 @@ export interface MapBridge {
 }
 
 export interface MapBroker {
+  absent?: boolean;
   asked: boolean;
+  attention?: string;
   kind: string;
   local?: boolean;
   name: string;
@@ -1313,6 +1344,25 @@ export interface MemberLink {
   other: string;
 }
 
+export interface MergedFinding {
+  absent?: string;
+  awayMs?: number;
+  broker: string;
+  brokers: string[];
+  count: number;
+  covers?: number;
+  fix: string;
+  limit?: string;
+  part: string;
+  reason?: string;
+  severity: string;
+  subject?: string;
+  subscription?: string;
+  text: string;
+  unconsumed?: boolean;
+  why?: string;
+}
+
 export interface Message {
   arrivedMs: number;
   body: Body;
@@ -1360,6 +1410,7 @@ export interface Named {
 
 export interface NetworkAttention {
   brokers: string[];
+  byCause?: ByCause;
   critical: number;
   findings: Finding[];
   notices: number;
@@ -1539,6 +1590,7 @@ export interface RosterEntry {
   console?: string;
   counts: Counts;
   id: string;
+  linked?: boolean;
   name: string;
   silent?: string;
   unmanageable?: boolean;

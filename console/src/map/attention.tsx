@@ -66,18 +66,23 @@ function oneRowEach(queues: PlacedQueue[]): PlacedQueue[] {
     .toSorted((x, y) => x.name.localeCompare(y.name));
 }
 
-function Findings() {
+/** Findings lists each cause of the network once. */
+export function Findings({ asCard }: { asCard?: boolean }) {
   const attention = useQuery("attention", {}, everySurvey).data;
-  return attention ? <FindingList of={attention} onMap /> : loading;
+  if (!attention) return loading;
+  return <FindingList of={attention.byCause ?? attention} onMap asCard={asCard} />;
 }
 
 function Summary({ members, queues }: Props & { queues: PlacedQueue[] }) {
   // One of many brokers also gets a row, because the map has no card for each.
   const troubled = members.filter(({ condition }) => isProblem(condition));
   const flagged = new Set(queues.filter(({ attention }) => attention).map(({ name }) => name));
+  const inUse = new Set(queues.flatMap((q) => (q.size || q.consumers ? [q.name] : [])));
+  const isBusy = ({ name }: PlacedQueue) => inUse.has(name);
   const active = oneRowEach(queues.filter(({ name }) => !flagged.has(name)));
   // Of thousands of queues, the first few by name would say nothing.
   if (members.length > 0) active.sort((x, y) => y.size - x.size);
+  else active.sort((x, y) => Number(isBusy(y)) - Number(isBusy(x)));
   return (
     <>
       <Findings />

@@ -3,7 +3,7 @@
 import type { MapBroker, Whereabouts } from "../api/schema";
 import { compact, printable } from "../format";
 import type { Tone } from "../ui/basics";
-import { toneOf, worstOf } from "../ui/findings";
+import { toneOf } from "../ui/findings";
 import { isHeldUp } from "../ui/reasons";
 import { kindText } from "./graph";
 import { isProblem, type Shown, titleOf } from "./groups";
@@ -21,10 +21,10 @@ export interface Face {
   dim?: boolean;
 }
 
-export function faceOf({ kind, report }: MapBroker): Face {
-  if (!report) return { tone: kind === "unknown" ? "bad" : "plain" };
+export function faceOf({ kind, report, attention, absent }: MapBroker): Face {
+  if (!report) return { tone: kind === "unknown" || absent ? "bad" : "plain" };
   const { messages, consumers } = report.counts;
-  return { tone: toneOf(worstOf(report.attention)), messages, consumers };
+  return { tone: toneOf(attention), messages, consumers };
 }
 
 /** faceAt describes a broker's part in the selected queue. */
@@ -103,7 +103,7 @@ function CardFace(props: { broker: Shown; face: Face; located: boolean; small: b
       </text>
       {silent ? (
         <text class="figure-label" x={left + 14} y={30}>
-          {broker.kind === "unknown" ? "No answer" : "Reports no figures"}
+          {broker.kind === "unknown" || broker.absent ? "No answer" : "Reports no figures"}
         </text>
       ) : (
         <>
@@ -138,7 +138,7 @@ export function BrokerShape(props: Props) {
   const description = [
     printable(titleOf(broker)),
     broker.members ? "group of brokers" : kindText(broker),
-    broker.condition?.text,
+    broker.condition?.text ?? (broker.absent && "no answer"),
     face.messages !== undefined && `${face.messages} ${noun(face.messages, "message")}`,
     face.consumers !== undefined && `${face.consumers} ${noun(face.consumers, "consumer")}`,
     face.stuck && "stuck",
@@ -149,7 +149,7 @@ export function BrokerShape(props: Props) {
     broker.kind,
     face.tone,
     face.stuck && "stuck",
-    broker.condition && isProblem(broker.condition) && "problem",
+    (broker.absent || (broker.condition && isProblem(broker.condition))) && "problem",
     face.dim && "dim",
     small && "small",
   ];

@@ -96,6 +96,34 @@ export function neighboursOf(graph: Graph): Map<string, string[]> {
   return neighbours;
 }
 
+/**
+ * isMesh reports whether three or more Hopwire brokers are each linked with all others. Of a broker
+ * that does not answer, only some links are known, and two suffice to tell it from a spoke.
+ */
+export function isMesh(graph: Graph): boolean {
+  const { brokers } = graph;
+  if (brokers.length < 3 || brokers.some(({ kind }) => kind === "activemq")) return false;
+  const neighbours = neighboursOf(graph);
+  const answering = new Set(brokers.flatMap(({ name, asked }) => (asked ? [name] : [])));
+  const isMember = ({ name, kind, asked }: MapBroker) => {
+    const linked = neighbours.get(name)?.filter((other) => answering.has(other)).length ?? 0;
+    return asked ? linked === answering.size - 1 : linked >= 2 || kind === "unknown";
+  };
+  return answering.size > 1 && brokers.every(isMember);
+}
+
+/** isRing reports whether a mesh is so large that the map leaves out its idle links. */
+export const isRing = (graph: Graph) => graph.brokers.length > 3 && isMesh(graph);
+
+/** busyLinks returns the lanes on which messages flow, and those that have failed. */
+export const busyLinks = (links: Link[]): Link[] =>
+  links
+    .map((link) => ({
+      ...link,
+      lanes: link.lanes.filter(({ state }) => state !== "idle" && state !== "unknown"),
+    }))
+    .filter(({ lanes }) => lanes.length > 0);
+
 /** narrow returns the graph as it is for one destination: only what stops its messages is marked. */
 export function narrow(graph: Graph, { brokers, cause }: Location): Graph {
   const ways = brokers.find(({ broker }) => broker === cause?.broker)?.explanation?.ways ?? [];

@@ -238,6 +238,21 @@ function withoutTaken(known: Places, names: string[], folded: Set<string>): Plac
   return kept;
 }
 
+/** ring places the brokers of a mesh on an ellipse, clockwise by name. */
+export function ring({ brokers }: Graph, aspect: number): Places {
+  const names = brokers
+    .map(({ name }) => name)
+    .toSorted((x, y) => x.localeCompare(y, "en", { numeric: true }));
+  const radius = Math.max(linkLength, (card.width + 30) / (2 * Math.sin(Math.PI / names.length)));
+  const height = aspect < 0.9 ? 1.2 : 0.8;
+  return new Map(
+    names.map((name, i) => {
+      const angle = (2 * Math.PI * i) / names.length;
+      return [name, { x: radius * Math.sin(angle), y: -radius * height * Math.cos(angle) }];
+    }),
+  );
+}
+
 /** arrange returns a place for each broker. aspect is the frame's width divided by its height. */
 export function arrange(graph: Folded, remembered: Places, aspect: number): Places {
   const neighbours = neighboursOf(graph);

@@ -6,8 +6,9 @@ import { load, save } from "../storage";
 import { Button } from "../ui/basics";
 import { type Camera, fit, pan, project, type Size, within, zoom } from "./camera";
 import { listen } from "./gestures";
+import { isRing } from "./graph";
 import type { Folded } from "./groups";
-import { arrange, nearest, type Places, type Point } from "./layout";
+import { arrange, nearest, type Places, type Point, ring } from "./layout";
 import { cardScale, Scene, type Selection } from "./scene";
 
 function loadPlaces(): Places {
@@ -28,7 +29,9 @@ function usePlaces(graph: Folded, aspect: number): Places {
   const dragged = arranged.value;
   const names = JSON.stringify(graph.brokers.map(({ name }) => name));
   return useMemo(() => {
-    const places = arrange(graph, remembered, aspect);
+    // In a ring, only a broker that the user has dragged keeps its place when another one joins.
+    const known = isRing(graph) ? new Map([...ring(graph, aspect), ...dragged]) : remembered;
+    const places = arrange(graph, known, aspect);
     remembered = new Map([...remembered, ...places]);
     return places;
     // oxlint-disable-next-line react/exhaustive-deps -- new figures or a resize must move nothing

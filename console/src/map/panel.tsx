@@ -24,7 +24,12 @@ export function Panel({ kind, title, children }: Children & { kind: string; titl
             <Name text={title} />
           </h2>
         </div>
-        <Button icon="close" kind="quiet" label="Close details" onClick={() => go(href(""))} />
+        <Button
+          icon="close"
+          kind="quiet"
+          label="Close details"
+          onClick={() => go(href("", { view: "map" }))}
+        />
       </header>
       {children}
     </>
@@ -72,7 +77,7 @@ export function Row({ to, tone, title, note, figure }: RowProps) {
 }
 
 /** PlacedQueue is a queue on one broker. */
-export interface PlacedQueue extends Pick<MapQueue, "name" | "size" | "attention"> {
+export interface PlacedQueue extends Pick<MapQueue, "name" | "size" | "consumers" | "attention"> {
   broker: string;
 }
 

@@ -4,7 +4,7 @@
 import type { Location } from "../api/schema";
 import { BrokerShape, faceAt, faceOf, faceOfCard } from "./broker";
 import { type Camera, project, type Size, within } from "./camera";
-import { inTrouble } from "./graph";
+import { busyLinks, inTrouble, isRing } from "./graph";
 import type { Folded } from "./groups";
 import { card, type Places, type Point } from "./layout";
 import { hasLabel, labelSize, LinkLabel, LinkLines, type Placed } from "./link";
@@ -13,6 +13,7 @@ import { hasLabel, labelSize, LinkLabel, LinkLines, type Placed } from "./link";
 export const cardScale = 0.5;
 /** At most this many links have arrows, motion and a label. The rest are thin lines. */
 const maxDetailed = 40;
+const maxDetailedInRing = 12;
 /** At most this many dots have their name below them. */
 const maxNamed = 80;
 
@@ -58,7 +59,7 @@ function placeLabels(links: Placed[], taken: Box[], scale: number, frame: Size) 
 }
 
 /** pickDetailed returns the links that are drawn in full, the most important first. */
-function pickDetailed(links: Placed[], selection: Selection): Placed[] {
+function pickDetailed(links: Placed[], selection: Selection, most: number): Placed[] {
   const atSelected = ({ link }: Placed) => [link.a, link.b].includes(selection.broker);
   const fewAtSelected = links.filter(atSelected).length <= maxDetailed / 2;
   const weight = (placed: Placed) =>
@@ -66,7 +67,7 @@ function pickDetailed(links: Placed[], selection: Selection): Placed[] {
     (fewAtSelected && atSelected(placed) ? 2 : 0) +
     (placed.link.lanes.some(inTrouble) ? 1 : 0);
   return links
-    .filter((placed) => links.length <= maxDetailed || weight(placed) > 0)
+    .filter((placed) => links.length <= most || weight(placed) > 0)
     .toSorted((x, y) => weight(y) - weight(x))
     .slice(0, maxDetailed);
 }
@@ -82,10 +83,13 @@ export function Scene({ graph, places, camera, frame, selection, tabStop }: Prop
   const brokers = graph.brokers
     .map((broker) => ({ broker, at: position(broker.name) }))
     .filter(({ broker, at }) => broker.name === tabStop || within(frame, at, box.width));
-  const links = graph.links.map((link) => ({ link, a: position(link.a), b: position(link.b) }));
-  const detailed = pickDetailed(links, selection);
+  const inRing = isRing(graph);
+  const drawn = inRing ? busyLinks(graph.links) : graph.links;
+  const most = inRing ? maxDetailedInRing : maxDetailed;
+  const links = drawn.map((link) => ({ link, a: position(link.a), b: position(link.b) }));
+  const detailed = pickDetailed(links, selection, most);
   const thin = links
-    .filter(({ a, b }) => links.length > maxDetailed && within(frame, a) && within(frame, b))
+    .filter(({ a, b }) => links.length > most && within(frame, a) && within(frame, b))
     .map(({ a, b }) => `M${a.x | 0} ${a.y | 0}L${b.x | 0} ${b.y | 0}`);
 
   const crowded = brokers.length > maxNamed;
@@ -93,12 +97,18 @@ export function Scene({ graph, places, camera, frame, selection, tabStop }: Prop
   const covered = brokers.map(({ at }) =>
     scale ? { ...at, ...box } : { x: at.x, y: at.y + 8, width: 70, height: box.height + 16 },
   );
-  const labels = crowded ? [] : placeLabels(detailed, covered, labelScale, frame);
+  const absent = new Set(graph.brokers.flatMap((broker) => (broker.absent ? [broker.name] : [])));
+  const leadsToAbsent = ({ a, b }: { a: string; b: string }) => absent.has(a) || absent.has(b);
+  // The card of an absent broker says once what all its links would say.
+  const labelled = inRing ? detailed.filter(({ link }) => !leadsToAbsent(link)) : detailed;
+  const labels = crowded ? [] : placeLabels(labelled, covered, labelScale, frame);
 
   const located = selection.location?.brokers;
   const whereabouts = new Map(located?.map((here) => [here.broker, here]));
   const troubled = new Set(
-    graph.links.flatMap(({ a, b, lanes }) => (lanes.some(inTrouble) ? [a, b] : [])),
+    graph.links.flatMap((link) =>
+      link.lanes.some(inTrouble) && !leadsToAbsent(link) ? [link.a, link.b] : [],
+    ),
   );
   const face = ({ broker }: (typeof brokers)[number]) => {
     const own = faceOfCard(broker, (one) =>

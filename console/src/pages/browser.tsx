@@ -48,18 +48,20 @@ function Preview({ of: { bodyType, before, text, after } }: { of: Match }) {
 function columnsOf(queue: string, at: string): Column<Row>[] {
   return [
     {
-      label: "Id",
+      label: "Message",
       kind: "main",
-      cell: ({ id, state, broker }) => (
-        <span class="inline">
-          <a href={href("message", { queue, id, at: broker ?? at })}>
-            <Name mono text={id} />
-          </a>
-          {state !== "pending" && <Badge>{words(state)}</Badge>}
-        </span>
+      cell: (row) => (
+        <>
+          <Preview of={row} />
+          <small class="one-line">
+            {row.state !== "pending" && <Badge>{words(row.state)}</Badge>}{" "}
+            <a href={href("message", { queue, id: row.id, at: row.broker ?? at })}>
+              <Name mono text={row.id} />
+            </a>
+          </small>
+        </>
       ),
     },
-    { label: "Body", kind: "wide", cell: (row) => <Preview of={row} /> },
     { label: "Arrived", kind: "time", cell: (row) => dateTime(row.arrivedMs) },
     { label: "Priority", kind: "number", cell: (row) => row.priority },
     { label: "Size", kind: "number", cell: (row) => bytes(row.length) },

@@ -29,6 +29,25 @@ import { onBrokers, remote, showsAll, view } from "../view";
 
 type Owner = { destination: string } | { clientId: string };
 
+type Client = Placed<{ clientId: string; user?: string; address?: string }>;
+
+/** namesOf puts first what a person recognises. A library's generated client id says nothing. */
+function namesOf({ clientId, user, address }: Client): [title: string, note: string] {
+  const place = [user, address].filter(Boolean).join(" at ");
+  const isGenerated = /^ID:|^[0-9a-f]{8}-[0-9a-f]{4}-/.test(clientId);
+  return isGenerated && place ? [place, clientId] : [clientId, place];
+}
+
+const clientLink = (row: Client) => (
+  <ClientLink clientId={row.clientId} broker={row.broker} text={namesOf(row)[0]} />
+);
+
+const clientNote = (row: Client) => (
+  <small class="one-line">
+    <Name text={namesOf(row)[1]} />
+  </small>
+);
+
 /** ownerColumn has the destination on a client's page, and the client on a destination's. */
 function ownerColumn(owner: Owner): Column<Placed<Consumer | Producer>> {
   if ("clientId" in owner) {
@@ -43,10 +62,8 @@ function ownerColumn(owner: Owner): Column<Placed<Consumer | Producer>> {
     kind: "main",
     cell: (row) => (
       <>
-        <ClientLink clientId={row.clientId} broker={row.broker} />
-        <small>
-          <Name text={[row.user, row.address].filter(Boolean).join(" at ")} />
-        </small>
+        {clientLink(row)}
+        {clientNote(row)}
       </>
     ),
   };
@@ -160,14 +177,12 @@ const connectionColumns: Column<Placed<Connection>>[] = [
     cell: (row) => (
       <>
         <span class="inline">
-          <ClientLink clientId={row.clientId} broker={row.broker} />
+          {clientLink(row)}
           {row.peer && <Badge>bridge</Badge>}
           {row.watchers ? <Badge>{plural(row.watchers, "watcher")}</Badge> : null}
           {row.tls && <Badge tone="good">TLS</Badge>}
         </span>
-        <small>
-          <Name text={row.user ? `${row.user} at ${row.address}` : row.address} />
-        </small>
+        {clientNote(row)}
       </>
     ),
   },

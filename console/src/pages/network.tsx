@@ -1,17 +1,18 @@
-// The front page: the live map, and a panel about what is selected on it.
+// The front page of a network: the live map with its panel, or the overview of a cluster.
 
 import { useEffect, useMemo } from "preact/hooks";
 import { network, networkAtMs, streaming } from "../api/live";
 import { everySurvey, useQuery } from "../api/query";
 import { clock, compact, count, plural, rate, shortName } from "../format";
-import { AttentionPanel } from "../map/attention";
+import { AttentionPanel, Findings } from "../map/attention";
 import { BrokerPanel, GroupPanel, LinkPanel, QueuePanel } from "../map/details";
-import { type Graph, graphOf, isUp, narrow } from "../map/graph";
+import { type Graph, graphOf, isMesh, isUp, narrow } from "../map/graph";
 import { fold } from "../map/groups";
 import { NetworkMap } from "../map/map";
 import { go, href, param } from "../route";
 import { loading, Name, PageHeader, Stat } from "../ui/basics";
 import { Choice } from "../ui/table";
+import { ClusterHistory } from "./cluster";
 import { NetworkMachines } from "./machines";
 
 const sum = (numbers: number[]) => numbers.reduce((total, n) => total + n, 0);
@@ -80,7 +81,9 @@ function Workspace({ graph }: { graph: Graph }) {
         <NetworkMap
           graph={folded}
           selection={{ broker: selected, link: param("link"), location }}
-          onSelect={(what) => go(href("", isGroup(what.broker) ? { ...what, queue } : what))}
+          onSelect={(what) =>
+            go(href("", { ...what, ...(isGroup(what.broker) && { queue }), view: "map" }))
+          }
         />
         {queue && (
           <div class="map-note scope">
@@ -110,19 +113,25 @@ export function NetworkPage() {
   }, []);
   const current = network.value;
   const graph = useMemo(() => current && graphOf(current), [current]);
+  const isCluster = !!graph && isMesh(graph);
   const views: [string, string][] = [
-    ["", "Map"],
-    ["machines", "Machines"],
+    isCluster ? ["overview", "Overview"] : ["machines", "Machines"],
+    ["map", "Map"],
   ];
-  const showsMachines = param("view") === "machines";
+  if (!isCluster) views.reverse();
+  const hasSelection = ["queue", "broker", "link", "search"].some(param);
+  const view = param("view") || (isCluster && !hasSelection ? "overview" : "map");
+  const choice = <Choice label="View" name="view" options={views} initial={view} />;
   return (
     <div class="network">
-      <PageHeader title="Network" beside={<Choice label="View" name="view" options={views} />}>
+      <PageHeader title="Network" beside={choice}>
         {graph && <Totals graph={graph} />}
       </PageHeader>
       {!current && loading}
-      {current && showsMachines && <NetworkMachines of={current} />}
-      {graph && !showsMachines && <Workspace graph={graph} />}
+      {graph && view === "overview" && <Findings asCard />}
+      {graph && view === "overview" && <ClusterHistory brokers={graph.brokers} />}
+      {current && view !== "map" && <NetworkMachines of={current} />}
+      {graph && view === "map" && <Workspace graph={graph} />}
     </div>
   );
 }

@@ -18,7 +18,8 @@ import { Members } from "./members";
 
 /** useAttention returns this broker's findings, with the causes that the network gives. */
 function useAttention(): Attention | undefined {
-  const local = useQuery("attention", { local: true }, 3000).data;
+  const answer = useQuery("attention", { local: true }, 3000).data;
+  const local = answer?.byCause ?? answer;
   const verdictOn = useVerdicts(!!local?.findings.some(({ unconsumed }) => unconsumed));
   if (!local) return undefined;
   const findings = local.findings.map((finding) => {

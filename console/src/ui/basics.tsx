@@ -41,12 +41,18 @@ export function DestinationLink({ name }: { name: string }) {
   return /[,*]|(^|[./])>$/.test(name) ? text : <a href={destinationHref(name)}>{text}</a>;
 }
 
-export function ClientLink({ clientId, broker }: { clientId: string; broker?: string }) {
+interface ClientLinkProps {
+  clientId: string;
+  broker?: string;
+  text?: string;
+}
+
+export function ClientLink({ clientId, broker, text = clientId }: ClientLinkProps) {
   const asked = useAskedBroker();
   if (!clientId) return none;
   return (
     <a href={href("connection", { clientId, at: broker ?? asked })}>
-      <Name text={clientId} />
+      <Name text={text} />
     </a>
   );
 }

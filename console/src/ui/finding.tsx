@@ -7,7 +7,7 @@ import { setPaused } from "../actions/destinations";
 import { askToApply } from "../actions/messages";
 import { brokerName, overview } from "../api/live";
 import type { Attention, Finding } from "../api/schema";
-import { count, isDeadLetterQueue, sentence, shortName } from "../format";
+import { count, isDeadLetterQueue, plural, sentence, shortName } from "../format";
 import { destinationHref, href } from "../route";
 import { Action, Button, Name, Notice } from "./basics";
 import { toneOf } from "./findings";
@@ -84,14 +84,20 @@ interface ListProps {
   onMap?: boolean;
 }
 
-function Place({ of: finding, onMap }: ListProps & { of: Finding }) {
-  const { broker, part, subject = "" } = finding;
+/** Listed is a broker's own finding, or one that stands for the same cause on several brokers. */
+type Listed = Finding & { brokers?: string[] };
+
+const isOfSeveral = ({ brokers = [] }: Listed) => brokers.length > 1;
+
+function Place({ of: finding, onMap }: ListProps & { of: Listed }) {
+  const { broker, brokers = [], absent, part, subject = "" } = finding;
   const queue = destinationOf(finding);
   const what = part === "destination" && subject ? shortName(subject) : `${part} ${subject}`.trim();
   if (onMap) {
+    const where = isOfSeveral(finding) ? plural(brokers.length, "broker") : broker;
     return (
       <a href={href("", queue ? { queue } : { broker })}>
-        <Name text={`${what} on ${broker}`} />
+        <Name text={absent === broker ? broker : `${what} on ${where}`} />
       </a>
     );
   }
@@ -99,10 +105,11 @@ function Place({ of: finding, onMap }: ListProps & { of: Finding }) {
   return queue ? <a href={destinationHref(queue)}>{name}</a> : <strong>{name}</strong>;
 }
 
-function Line({ of: finding, onMap }: ListProps & { of: Finding }) {
+function Line({ of: finding, onMap }: ListProps & { of: Listed }) {
   const [open, setOpen] = useState(false);
   const { broker, severity, text, limit } = finding;
-  const isOwn = broker === brokerName.value;
+  // A button would change only this broker.
+  const isOwn = broker === brokerName.value && !isOfSeveral(finding);
   const isDead = isOwn && !limit && isDeadLetterQueue(destinationOf(finding));
   // The broker's fix for dead letters names commands, for which the queue's page has buttons.
   const fix = isDead ? "see on the queue's page why they failed, and then retry them" : finding.fix;
@@ -140,7 +147,12 @@ function keysOf(findings: Finding[]): string[] {
   });
 }
 
-export function FindingList({ of, onMap }: ListProps & { of: Attention }) {
+interface FindingListProps extends ListProps {
+  of: Attention & { findings: Listed[] };
+  asCard?: boolean;
+}
+
+export function FindingList({ of, onMap, asCard = !onMap }: FindingListProps) {
   const [all, setAll] = useState(false);
   const { findings, critical, warnings, notices } = of;
   if (findings.length === 0) return <Notice tone="good">Nothing needs attention.</Notice>;
@@ -149,7 +161,7 @@ export function FindingList({ of, onMap }: ListProps & { of: Attention }) {
   const more = critical + warnings + notices - shown.length;
   const title = critical + warnings > 0 ? "Needs attention" : "Notices";
   return (
-    <section class={onMap ? "section findings" : "card findings"} aria-label="Needs attention">
+    <section class={asCard ? "card findings" : "section findings"} aria-label="Needs attention">
       <h3>{title}</h3>
       <ul>
         {shown.map((finding, i) => (

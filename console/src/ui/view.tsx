@@ -74,6 +74,13 @@ export function Gaps({ of }: { of: string[] }) {
 
 /** Incomplete names the brokers that a result lacks. */
 export function Incomplete({ of }: { of: Coverage | undefined }) {
+  if (of?.linked && !isPartial(of)) {
+    return (
+      <p class="elsewhere" role="status">
+        <Name text={`This is your own cluster. It is linked with ${listOfNames(of.linked)}.`} />
+      </p>
+    );
+  }
   if (!of || !isPartial(of)) return null;
   return (
     <Notice tone="warn">
