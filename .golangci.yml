@@ -358,6 +358,7 @@ linters:
     godox:
       keywords: [TODO, FIXME, XXX, HACK]
     govet:
+      disable-all: true # make lint runs go vet itself, which lacks only these two
       enable: [nilness, unusedwrite]
     lll:
       line-length: 100
