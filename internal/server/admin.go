@@ -41,8 +41,14 @@ func (mg *management) changeNow(ctx context.Context, do func(by string) error) e
 // askLoop starts a request on the loop and waits for its result.
 func askLoop[T any](ctx context.Context, b *Broker, do func(done func(T, error)),
 ) (value T, err error) {
+	return askLoopBy(ctx, b, b.loop.Post, do)
+}
+
+// askLoopBy is like askLoop, with the function that passes the request to the loop.
+func askLoopBy[T any](ctx context.Context, b *Broker, post func(func()) bool,
+	do func(done func(T, error))) (value T, err error) {
 	answer := make(chan outcome[T], 1)
-	if !b.loop.Post(func() { do(func(value T, err error) { answer <- outcome[T]{value, err} }) }) {
+	if !post(func() { do(func(value T, err error) { answer <- outcome[T]{value, err} }) }) {
 		return value, b.errStopped()
 	}
 	select {

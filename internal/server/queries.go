@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"fmt"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -18,6 +20,21 @@ const detailSlice = 1000
 // readLoop calls f on the loop and returns its result.
 func readLoop[T any](ctx context.Context, b *Broker, f func() T) (T, error) {
 	return askLoop(ctx, b, func(done func(T, error)) { done(f(), nil) })
+}
+
+// doOnLoop is loop.Do for the goroutine of a request. It saves waking the loop, which takes longer
+// than a small query does.
+func (b *Broker) doOnLoop(f func()) bool {
+	defer func() {
+		// The request's server would recover from a panic in the core, and leave the loop stuck. As on
+		// the loop's own goroutine, it must end the process.
+		if fault := recover(); fault != nil {
+			text := fmt.Sprintf("%v\n%s", fault, debug.Stack())
+			time.AfterFunc(0, func() { panic(text) })
+			panic(fault)
+		}
+	}()
+	return b.loop.Do(f)
 }
 
 // Overview implements operate.Queries.
@@ -126,14 +143,18 @@ func (mg *management) describe(ctx context.Context, names []message.Destination,
 ) ([]operate.Destination, error) {
 	out := make([]operate.Destination, 0, len(names))
 	waits := waitExplainer{Broker: mg.b}
+	post := mg.b.loop.Post
+	if len(names) == 1 { // a JMX agent asks once for each attribute of each destination
+		post = mg.b.doOnLoop
+	}
 	for part := range slices.Chunk(names, detailSlice) {
-		details, err := readLoop(ctx, mg.b, func() []inspect.DestinationDetail {
+		details, err := askLoopBy(ctx, mg.b, post, func(done func([]inspect.DestinationDetail, error)) {
 			details := mg.b.core.Details(part)
 			for i, reasons := range waits.reasonsOfLargest(len(details),
 				func(i int) *inspect.DestinationStatus { return &details[i].DestinationStatus }) {
 				details[i].Waits = append(details[i].Waits, reasons...)
 			}
-			return details
+			done(details, nil)
 		})
 		if err != nil {
 			return nil, err

@@ -15,7 +15,7 @@ import (
 func TestMeasureJMX(t *testing.T) {
 	const (
 		queues, attributes = 1000, 12
-		warmUps, rounds    = 6, 5 // the JVMs compile during the warm-ups
+		warmUps, rounds    = 3, 5 // the JVMs compile during the warm-ups
 	)
 	l := measuring(t)
 	l.heading()
@@ -28,7 +28,7 @@ func TestMeasureJMX(t *testing.T) {
 		urls = append(urls, broker.JMXURL(port))
 	}
 	c := l.startJMS(t.TempDir(), "java/Scrape.java")
-	for _, style := range [][2]string{{"bulk", "as jmx_exporter"}, {"single", "as JMXFetch"}} {
+	for _, style := range [][2]string{{"single", "as JMXFetch"}, {"bulk", "as jmx_exporter"}} {
 		all := make([]samples, len(urls))
 		for range warmUps + rounds {
 			for i, url := range urls {

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/sha1"
 	"encoding/binary"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,7 +103,7 @@ type Endpoint struct {
 // Stub returns an instance of a subclass of RemoteStub, with which a client calls an object.
 func Stub(c *serial.Class, at Endpoint, id ObjectID) *serial.Object {
 	address := binary.BigEndian.AppendUint32(serial.AppendUTF(nil, at.Host), uint32(at.Port))
-	object := append(id[:], 0) // 0 spares the client the acknowledgement
+	object := slices.Concat(id[:], []byte{0}) // 0 spares the client the acknowledgement
 	if !at.TLS {
 		data := append(append(serial.AppendUTF(nil, "UnicastRef"), address...), object...)
 		return &serial.Object{Class: c, Extra: []serial.Value{serial.Block(data)}}

@@ -176,6 +176,11 @@ func (p *peer) answer(ctx context.Context, next *rmi.Call) error {
 // takeSlot waits up to slotWait until a call may run.
 func (s *Server) takeSlot(ctx context.Context) bool {
 	select {
+	case s.running <- struct{}{}: // most calls need no timer
+		return true
+	default:
+	}
+	select {
 	case s.running <- struct{}{}:
 		return true
 	case <-time.After(slotWait):

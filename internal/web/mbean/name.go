@@ -27,6 +27,7 @@ func ParseName(text string) (n ObjectName, err error) {
 	}
 	domain, rest, _ := strings.Cut(text, ":")
 	n.domain = domain
+	n.keys = make([]key, 0, 4) // as many as a destination has
 	for more := true; more; {
 		var part string
 		part, rest, more = cutKey(rest)
@@ -88,7 +89,9 @@ func (n ObjectName) lookup(name string) (value string, ok bool) {
 	return "", false
 }
 
-func hasWildcard(text string) bool { return strings.ContainsAny(text, "*?") }
+func hasWildcard(text string) bool {
+	return strings.Contains(text, "*") || strings.Contains(text, "?")
+}
 
 // IsPattern reports whether n can match other names than itself.
 func (n ObjectName) IsPattern() bool {
@@ -115,6 +118,9 @@ func (n ObjectName) Matches(name ObjectName) bool {
 
 // Glob matches text against a pattern in which * stands for any characters and ? for one.
 func Glob(pattern, text string) bool {
+	if pattern == text {
+		return true
+	}
 	p, t, star, resume := 0, 0, -1, 0
 	for t < len(text) {
 		switch {

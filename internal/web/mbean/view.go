@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -101,6 +102,10 @@ type identity struct {
 	name    ObjectName // of the Broker MBean
 	broker  string
 	version string
+
+	// templates has a name for each of the families, which stands for all of its members.
+	templates     []ObjectName
+	templatesOnce sync.Once
 }
 
 // identity asks the broker once in the life of the server, so that the name of one queue can be
@@ -167,8 +172,14 @@ func (v *View) Find(pattern ObjectName) []Bean {
 	case v.ops == nil:
 		beans = append(beans, brokerBeans(v, pattern)...)
 	default:
-		for _, f := range families() {
-			if pattern.Matches(f.template(v.name())) {
+		id := v.identity()
+		id.templatesOnce.Do(func() {
+			for _, f := range families() {
+				id.templates = append(id.templates, f.template(id.name))
+			}
+		})
+		for i, f := range families() {
+			if pattern.Matches(id.templates[i]) {
 				beans = append(beans, f.beans(v, pattern)...)
 			}
 		}
@@ -181,6 +192,7 @@ func (v *View) Find(pattern ObjectName) []Bean {
 
 // template returns a name that stands for all members.
 func (f family) template(broker ObjectName) ObjectName {
+	broker.keys = slices.Clone(broker.keys)
 	for k := range strings.FieldsFuncSeq(f.keys, func(c rune) bool { return c == ',' }) {
 		name, value, fixed := strings.Cut(k, "=")
 		if !fixed {
