@@ -195,9 +195,14 @@ mutants:
 interop:
 	go test -count 1 -timeout 30m ./test/mainjob ./test/interop/...
 
-# ACTIVEMQ_SOURCES names a checkout of ActiveMQ: docs/contributing/activemq-tests.md.
+# CLASS selects the classes whose names match it. FLAGS are those of the test, such as -update.
+# Most of these tests only wait, so many run at once: docs/contributing/activemq-tests.md.
+unittests: jars = $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)/unittests
 unittests:
-	go test -count 1 -v -timeout 0 ./test/interop/unittests
+	rm -rf '$(jars)'
+	mvn -q -B -f test/jars/unittests/pom.xml dependency:copy-dependencies -DoutputDirectory='$(jars)'
+	ACTIVEMQ_TEST_JARS='$(jars)' go test -count 1 -v -timeout 0 -parallel 8 ./test/interop/unittests \
+		-run 'OwnTests/($(CLASS))' $(FLAGS)
 
 # STORE is postgresql, mysql or replicated. FAULT selects the faults whose names contain a text, such as "kill".
 failover:

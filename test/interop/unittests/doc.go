@@ -1,12 +1,11 @@
-// Package unittests runs those of ActiveMQ's own unit tests that need only a connection,
-// unmodified, against a real ActiveMQ and against Hopwire. Tests that ActiveMQ itself fails are
-// left out.
+// Package unittests runs ActiveMQ's own unit tests, unmodified, against Hopwire. `make unittests`
+// fetches them, already compiled, and docs/contributing/activemq-tests.md has the results.
 //
-// The sources are not in this repository. $ACTIVEMQ_SOURCES must name a checkout of the tag
-// activemq-5.17.2, or the test is skipped. docs/contributing/activemq-tests.md lists the tests.
+// Those tests configure and start brokers in their own JVM. The program in the java directory
+// intercepts the start, writes the broker's settings into an activemq.xml, and starts a Hopwire
+// process with that file. A method that fails is repeated with a real ActiveMQ behind the same
+// stand-in. If the method fails there too, it cannot run outside its JVM, and proves nothing.
 //
-// Those tests create a broker in their own JVM, with new BrokerService() or a vm: URL. The java
-// directory has a stub of that class, which starts nothing, and vm: and tcp: transports that
-// connect to the property hopwire.url instead. A test that needs more from the stub fails with
-// NoSuchMethodError, and is not on the list.
+// testdata/results.txt lists the classes with their results. The flag -update rewrites the lines of
+// the classes that ran.
 package unittests

@@ -18,11 +18,5 @@
       <artifactId>junit</artifactId>
       <version>4.13.2</version>
     </dependency>
-    <!-- For test/interop/unittests, which takes its JUnit from here. -->
-    <dependency>
-      <groupId>org.hamcrest</groupId>
-      <artifactId>hamcrest-library</artifactId>
-      <version>1.3</version>
-    </dependency>
   </dependencies>
 </project>

@@ -295,20 +295,6 @@ func Node(t testing.TB) string {
 	return require(t, "Node", node())
 }
 
-// Sources requires a checkout of ActiveMQ's sources in $ACTIVEMQ_SOURCES. No script fetches it, so
-// without it the test is skipped even in CI.
-func Sources(t testing.TB) string {
-	t.Helper()
-	dir := os.Getenv("ACTIVEMQ_SOURCES")
-	if dir == "" {
-		t.Skipf("need.Sources: ACTIVEMQ_SOURCES is not set; see docs/contributing/activemq-tests.md")
-	}
-	if _, err := os.Stat(filepath.Join(dir, "activemq-unit-tests")); err != nil {
-		t.Fatalf("need.Sources: ACTIVEMQ_SOURCES: %v", err)
-	}
-	return dir
-}
-
 // Dnsmasq requires that DNS server.
 func Dnsmasq(t testing.TB) {
 	t.Helper()
