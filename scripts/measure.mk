@@ -1,4 +1,4 @@
-# The measurements, which the Makefile includes. CONTRIBUTING.md describes them under "Benchmarks".
+# The measurements, which the Makefile includes. docs/contributing/measuring.md has their options.
 
 .PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-jmx \
 	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
@@ -52,7 +52,7 @@ bench-relay:
 	@$(call measure,Relay)
 
 # Measures how many machines' load a mesh carries, and draws out/bench-mesh.svg. ROWS selects sizes
-# and loads, as in 12,mix. PEERS=none leaves ActiveMQ out. DOCS=1 renews the sizing page.
+# and loads, as in 12,mix. PEERS=none leaves ActiveMQ out. DOCS=1 renews the benchmarks page.
 bench-mesh: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-mesh:
 	@$(call measure,Mesh,-rows '$(ROWS)' -peers '$(PEERS)' $(if $(DOCS),-docs '$(CURDIR)/docs'))

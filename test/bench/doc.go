@@ -1,5 +1,5 @@
 // Package bench puts the same load on Hopwire and on a real ActiveMQ in turn, and prints the
-// results as Markdown tables. CONTRIBUTING.md has the commands.
+// results as Markdown tables. docs/contributing/measuring.md has the commands.
 //
 // A trial is one measurement on one kind of broker. A row of a table names a trial and the required
 // and desired values of its figures. Rows come in groups. A group first runs its trials once as a

@@ -19,7 +19,7 @@ import (
 // Every broker of a full mesh gets the same load, and so do as many brokers without links. If the
 // links double the CPU time of a message, then n linked machines carry the load of n/2.
 
-var docsFlag = flag.String("docs", "", "the manual, to renew the figures of its sizing page")
+var docsFlag = flag.String("docs", "", "the manual, to renew the figures of its benchmarks page")
 
 // mostActiveMQs is the largest mesh of JVMs that is measured.
 const mostActiveMQs = 6
@@ -231,14 +231,14 @@ func TestMeasureMesh(t *testing.T) {
 	must.OK(t, os.WriteFile(strings.TrimSuffix(*outFlag, ".md")+".svg", svg, 0o644))
 	if *docsFlag != "" {
 		must.OK(t, os.WriteFile(filepath.Join(*docsFlag, "images", "mesh.svg"), svg, 0o644))
-		renewSizingPage(t, string(must.Get(os.ReadFile(*outFlag))(t)))
+		renewBenchmarksPage(t, string(must.Get(os.ReadFile(*outFlag))(t)))
 	}
 }
 
-// renewSizingPage replaces the tables between the page's two markers.
-func renewSizingPage(t *testing.T, tables string) {
+// renewBenchmarksPage replaces the tables between the page's two markers.
+func renewBenchmarksPage(t *testing.T, tables string) {
 	const begin, end = "<!-- make bench-mesh DOCS=1 writes from here -->\n\n", "\n<!-- to here -->"
-	path := filepath.Join(*docsFlag, "operating", "sizing.md")
+	path := filepath.Join(*docsFlag, "reference", "benchmarks.md")
 	before, rest, _ := strings.Cut(string(must.Get(os.ReadFile(path))(t)), begin)
 	_, after, found := strings.Cut(rest, end)
 	if !found {

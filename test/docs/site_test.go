@@ -34,7 +34,7 @@ func TestTheSiteHasASidebarAndASearchWithoutAServer(t *testing.T) {
 	browse.Dir = console
 	got, err := browse.CombinedOutput()
 	const want = `sidebar: Choosing a deployment
-stomp.py nack: Retry with a back-off #report-the-failure
+stomp.py nack: Messages that fail #report-the-failure
 quorum lost: Troubleshooting #quorum-lost
 split brain: Troubleshooting #split-brain
 change password: Maintaining a cluster #change-a-password

@@ -20,9 +20,8 @@ var xmlBlock = regexp.MustCompile("(?ms)^```xml\n(\\s*<(\\w+).*?)^```")
 // howTos are the pages whose XML a reader can paste without further files or variables.
 var howTos = []string{
 	"docs/networks/*.md",
-	"docs/messaging/dead-letters.md",
+	"docs/messaging/retries.md",
 	"docs/messaging/virtual-destinations.md",
-	"docs/operating/overload.md",
 	"docs/operating/system-usage.md",
 	"docs/protocols/failover.md",
 	"docs/protocols/mqtt.md",
@@ -39,12 +38,13 @@ var parents = map[string]string{
 }
 
 // asFile puts a snippet that begins with element into its place in the smallest complete broker.
-// A snippet of <broker> itself is only the opening tag.
+// A snippet of <broker> itself supplies the opening tag, and need not have the closing tag.
 func asFile(snippet, element, store string) string {
 	opening := `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="shop">`
 	if element == "broker" {
-		opening = snippet
-		snippet = ""
+		end := strings.Index(snippet, ">") + 1
+		opening = snippet[:end]
+		snippet = strings.TrimSuffix(snippet[end:], "</broker>\n")
 	}
 	for parent := parents[element]; parent != ""; parent = parents[parent] {
 		snippet = fmt.Sprintf("<%s>\n%s</%s>\n", parent, snippet, parent)

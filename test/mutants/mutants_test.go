@@ -29,7 +29,7 @@ const hideSeeds = 20_000
 // variable names the fault that is on.
 const variable = "HOPWIRE_MUTANT"
 
-var update = flag.Bool("update", false, "rewrite docs/contributing/planted-faults.md")
+var update = flag.Bool("update", false, "rewrite planted-faults.md")
 
 // fault is a paragraph of faults.txt.
 type fault struct {
@@ -211,7 +211,7 @@ func (f fault) findBySeed(t *testing.T, binary string) (foundBy string) {
 
 // rewrite puts rows into the table with which the page ends.
 func rewrite(t *testing.T, rows string) {
-	const page, rule = "../../docs/contributing/planted-faults.md", "|---|---|---|\n"
+	const page, rule = "planted-faults.md", "|---|---|---|\n"
 	text, err := os.ReadFile(page)
 	head, _, found := strings.Cut(string(text), rule)
 	if !found {

@@ -14,7 +14,7 @@ import (
 
 const (
 	root          = "../.."
-	cataloguePage = root + "/docs/contributing/scenarios.md"
+	cataloguePage = root + "/test/network/scenarios.md"
 	catalogueHead = `# Network scenarios
 
 The behaviour of ActiveMQ's networks, from its documentation, articles and tests, and how each case

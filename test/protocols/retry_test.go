@@ -24,7 +24,8 @@ const rejectFailed = "?transport.rejectFailedDeliveries=true"
 func startRetrying(t *testing.T, name, dir string, first time.Duration, options, more string,
 ) logged {
 	page := string(must.Get(os.ReadFile("../../docs/messaging/retries.md"))(t))
-	_, xml, _ := strings.Cut(page, "```xml\n")
+	_, recipe, _ := strings.Cut(page, "### Set up the broker\n")
+	_, xml, _ := strings.Cut(recipe, "```xml\n")
 	xml, _, _ = strings.Cut(xml, "<transportConnectors>")
 	xml = strings.NewReplacer(`"shop"`, fmt.Sprintf(`%q dataDirectory=%q`, name, dir), `"5"`, `"3"`,
 		`"5000"`, fmt.Sprintf(`"%d"`, first.Milliseconds())).Replace(xml)

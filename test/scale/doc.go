@@ -1,4 +1,4 @@
-// Package scale tests a hub with many shops, for the figures of docs/reference/resource-use.md.
+// Package scale tests a hub with many shops, for the figures of docs/reference/benchmarks.md.
 //
 // The hub is a hopwire process, so that its memory and CPU time are its own. The shops are brokers
 // in the test's process, each with a disk store and a duplex TLS bridge to the hub.
