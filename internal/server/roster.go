@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/config"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/survey"
@@ -54,14 +55,14 @@ func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 	self := &survey.Self{Presentation: operate.Presentation{Console: mg.b.consoleURL(),
 		Connections: o.Status.Connections, Counts: o.Counts}}
 	for _, s := range absent {
-		if strings.HasPrefix(s.Connector, operate.LinkPrefix) {
+		if mg.isLink(s.Connector) {
 			self.Linked = append(self.Linked, s.Name)
 		}
 	}
 	own := mg.b.config.Name
 	unreached := len(away)
 	for _, e := range operate.ViewOf(&o.Status).Ends {
-		isLink := strings.HasPrefix(e.Connector, operate.LinkPrefix)
+		isLink := mg.isLink(e.Connector)
 		if isLink && e.Kind != operate.NeverReached {
 			self.Linked = append(self.Linked, e.Peer)
 		}
@@ -83,6 +84,15 @@ func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 		}
 	}
 	return survey.Report{Self: self, Peers: away}, nil
+}
+
+// isLink reports whether hopwire init --link has written a connector, on this broker or its peer.
+// The name alone is one that anybody might choose, but that command also adds a user to both files.
+func (mg *management) isLink(connector string) bool {
+	isLinkUser := func(u config.User) bool { return strings.HasPrefix(u.Name, "link-") }
+	auth := mg.b.config.Auth
+	return strings.HasPrefix(connector, operate.LinkPrefix) && auth != nil &&
+		slices.ContainsFunc(auth.Users, isLinkUser)
 }
 
 // awayPeers returns the Hopwire peers that have no link, and may still have messages. It runs on

@@ -60,9 +60,10 @@ func (j *judge) severityOfSeries(s *failure.Series) Severity {
 }
 
 // isLastLogin reports whether no login has been checked since a failure. The core hears only of the
-// failed logins of the HTTP port, so those never count.
+// failed logins of the HTTP and JMX ports, so those never count.
 func (j *judge) isLastLogin(s *failure.Series) bool {
-	return s.Last > j.Runtime.Failures.LoginCheckedAt && s.Client.Protocol != "HTTP"
+	isOperator := s.Client.Protocol == "HTTP" || s.Client.Protocol == "JMX"
+	return s.Last > j.Runtime.Failures.LoginCheckedAt && !isOperator
 }
 
 // isTrivialOnce reports whether a failure is not even a notice unless it repeats.

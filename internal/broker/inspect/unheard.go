@@ -121,5 +121,6 @@ func (n *namesakes) finding() Failing {
 			" ones keep appearing",
 		Fix: "give the subscriber a client id that stays the same when it restarts; hopwire" +
 			" remove-durable --offline -- " + advice.Argument(n.topic.String()) + " " +
-			advice.Argument(n.name) + " deletes these subscriptions with their messages"}
+			advice.Argument(n.name) + " deletes every offline subscription of this name with its" +
+			" messages, so check the client ids that it lists first"}
 }

@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/cli/command"
@@ -80,9 +81,9 @@ func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) e
 				messages += x.Size
 			}
 		}
-		count := len(clientIDs[st.ID])
-		return command.TextIf(count > 0,
-			plural.Of(count, "subscription")+", "+plural.Of(messages, "message"))
+		// One of them may belong to another application, whose subscriber will come back.
+		return command.TextIf(len(clientIDs[st.ID]) > 0,
+			plural.Of(messages, "message")+" of the clients "+strings.Join(clientIDs[st.ID], ", "))
 	})
 	if err != nil {
 		return err

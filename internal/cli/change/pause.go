@@ -3,9 +3,11 @@ package change
 import (
 	"context"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/target"
 	"hopwire/internal/manage/allbrokers"
+	"hopwire/internal/manage/operate"
 )
 
 // pauseArgs are the arguments of hopwire pause and hopwire resume.
@@ -47,6 +49,10 @@ func (c *pauseArgs) runOnNetwork(ctx context.Context, s *command.Streams, queue 
 	}
 	for _, b := range changed.Brokers {
 		printPart(s.Out, b.Broker, done)
+	}
+	if len(changed.Linked) > 0 {
+		terminal.Fprintf(s.Err, "hopwire: the linked %s must be asked separately\n",
+			operate.SomeNames(changed.Linked))
 	}
 	return changed.Err()
 }

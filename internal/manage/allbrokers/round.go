@@ -44,6 +44,10 @@ func (r *round) errNone(object string) error {
 	if r.refusal != nil || len(r.unanswered) > 0 {
 		return r.refusal
 	}
+	if len(r.linked) > 0 {
+		return message.Errorf(message.NotFound, "no broker of this cluster has %.300s; the linked %s"+
+			" must be asked separately", object, operate.SomeNames(r.linked))
+	}
 	return message.Errorf(message.NotFound, "no broker of the network has %.300s", object)
 }
 

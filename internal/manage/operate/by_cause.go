@@ -106,6 +106,8 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 		return key, true // Each host of a client has its own finding.
 	case f.Subscription != "" && slices.ContainsFunc(a.Findings, isAbandoned):
 		return key, reason == message.NoConsumer
+	case f.Subscription != "" && f.Absent == "":
+		key.text = f.Fix // It names the client, whose namesakes have their own causes.
 	case f.Part != DestinationPart || f.Subject == "" || f.Limit != "":
 		key.text = f.Text // Two full disks are two causes.
 	}

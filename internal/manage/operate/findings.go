@@ -76,9 +76,14 @@ func bridgeFindings(s *manage.Status) (all []Finding) {
 	}
 	for _, x := range s.Incoming {
 		if x.Away {
-			all = append(all, Finding{Severity: manage.Warning, Part: "bridge", Subject: x.Peer,
+			f := Finding{Severity: manage.Warning, Part: "bridge", Subject: x.Peer,
 				Reason: string(message.BridgeDown), Text: "the bridge from " + x.Peer + " is down",
-				Fix: restoreBridge(x.Peer), Absent: x.Peer, AwayMs: x.SinceMs})
+				Fix: restoreBridge(x.Peer)}
+			if x.Hopwire {
+				f.Absent = x.Peer
+				f.AwayMs = x.SinceMs
+			}
+			all = append(all, f)
 		}
 	}
 	return all
@@ -99,10 +104,10 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 			RetiredPeer: b.RetiredPeer})
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
-		if !b.LoginRefused && b.State != bridge.Stopped.String() {
+		// Only a Hopwire peer that is not retired is known to be away.
+		mayBeDead := b.PeerIsAway && !b.LoginRefused && b.State != bridge.Stopped.String()
+		if mayBeDead {
 			f.Absent = peer
-		}
-		if b.PeerIsAway && f.Absent != "" {
 			f.Fix += "; if " + peer + " is gone for good, run hopwire retire " + advice.Argument(peer)
 		}
 		if b.Backlog > 0 {
@@ -112,7 +117,7 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		reason := message.Reason(flow.Blocked)
 		f.Text = joinClauses(reason.Words(), ": ", flow.BlockedText)
 		f.Fix = reason.Releases()
-		if reason == message.RemoteSilent {
+		if reason == message.RemoteSilent && b.Hopwire {
 			f.Absent = peer
 			f.AwayMs = b.SilentMs
 		}

@@ -15,8 +15,8 @@ type RosterEntry struct {
 	Silent string `json:"silent,omitempty"`
 	// Unmanageable means that it is ActiveMQ, is of an older release, or has never been reached.
 	Unmanageable bool `json:"unmanageable,omitempty"`
-	// Linked means that it belongs to another cluster: each way to it crosses a connector whose name
-	// begins with LinkPrefix.
+	// Linked means that it belongs to another cluster: each way to it crosses a connector that
+	// hopwire init --link has written.
 	Linked bool `json:"linked,omitempty"`
 	Presentation
 }
