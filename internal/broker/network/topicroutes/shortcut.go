@@ -45,7 +45,8 @@ func (r *Router) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
 // subscriptions.
 func (r *Router) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops int,
 	to []message.BrokerID) {
-	if len(d.Bindings) == 0 && len(d.Bridges) == 0 {
+	// A queue's earlier copy is the message itself, which has stayed here or gone on.
+	if !d.Name.IsTopic() || (len(d.Bindings) == 0 && len(d.Bridges) == 0) {
 		return
 	}
 	hops := len(s.Message.BrokerPath)
