@@ -86,7 +86,7 @@ type Table struct {
 }
 
 // VerifySuffix ends the client ids of hopwire verify, which rolls back and disconnects on purpose.
-const VerifySuffix = ".hopwire-verify"
+const VerifySuffix = "-hopwire-verify"
 
 // ofReason has the series of one reason.
 type ofReason struct {
