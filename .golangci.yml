@@ -174,9 +174,9 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/netio/wire/**"]
           allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
-            hopwire/internal/base/rungroup, hopwire/internal/domain/message,
-            hopwire/internal/netio/session, hopwire/internal/netio/transport,
-            hopwire/internal/netio/wire, hopwire/openwire]
+            hopwire/internal/base/rungroup, hopwire/internal/base/stepwise,
+            hopwire/internal/domain/message, hopwire/internal/netio/session,
+            hopwire/internal/netio/transport, hopwire/internal/netio/wire, hopwire/openwire]
         fronts:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]

@@ -33,8 +33,8 @@ func TestADeadPeerIsRetiredAndALinkedOneIsNot(t *testing.T) {
 	expect(t, exitDone, `sent 3`, "producer", "--brokerUrl="+a.URL(), "topic://T", "--messageCount=3")
 
 	const waiting = `broker b is away.* 3 messages for its durable subscribers.*hopwire retire b`
-	eventually(t, `\AOn broker a: 1 critical\..* b (has not answered for [^\n]*|does not answer), and 3`+
-		` messages wait for it.*hopwire retire b`, "explain", "-b", "a")
+	eventually(t, `\AOn broker a: 1 critical\..* b (has not answered for [^\n]*|does not answer),`+
+		` and 3 messages wait for it.*hopwire retire b`, "explain", "-b", "a")
 	eventually(t, waiting, "explain", "-b", "a", "--json")
 	eventually(t, waiting, "explain", "-b", "a", "topic://T")
 	expect(t, exitDone, `is running`, "health", "-b", "a") // it is b that dials

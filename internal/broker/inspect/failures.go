@@ -28,7 +28,7 @@ type Failing struct {
 	Text     string              // what has failed, and how often
 	Details  string              // for whom and why; it names users and hosts, and may be ""
 	Fix      string
-	// Subscription is the name of abandoned durable subscriptions, and Covers counts those of them that
+	// Subscription is the name of abandoned durable subscriptions, and Covers counts those that
 	// have a notice of their own.
 	Subscription string
 	Covers       int

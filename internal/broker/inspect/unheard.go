@@ -105,7 +105,8 @@ func (u *unheardTopics) findings(now time.Duration) []Failing {
 	var abandoned []Failing
 	for _, n := range u.namesakes {
 		// The subscribers of a fleet, which share a name too, are connected at the same time.
-		successors := slices.DeleteFunc(n.beganAt, func(at time.Duration) bool { return at < n.firstLeft })
+		isConcurrent := func(beganAt time.Duration) bool { return beganAt < n.firstLeft }
+		successors := slices.DeleteFunc(n.beganAt, isConcurrent)
 		isGrowing := len(successors) >= minSuccessors && now-n.lastLeft <= abandonedTime
 		if isGrowing && n.withMessages > 0 && len(abandoned) < maxPerReason {
 			abandoned = append(abandoned, n.finding())

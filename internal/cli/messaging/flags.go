@@ -71,7 +71,8 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 func (m *millis) noteUnit(out io.Writer, flag string) {
 	const largestSuspect = 3600
 	if n := m.Milliseconds(); m.lacksUnit && n > 0 && n <= largestSuspect {
-		terminal.Fprintf(out, "note: %s %d means %[2]d milliseconds; for seconds, write %[2]ds\n", flag, n)
+		terminal.Fprintf(out, "note: %s %d means %[2]d milliseconds; for seconds, write %[2]ds\n",
+			flag, n)
 	}
 }
 

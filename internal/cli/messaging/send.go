@@ -27,7 +27,7 @@ type Send struct {
 	Priority   int      `aliases:"messagePriority" default:"4" help:"Priority, 0 to 9."`
 	TTL        millis   `name:"ttl" aliases:"msgTTL" placeholder:"TIME" help:"@sendTTL"`
 	GroupID    string   `name:"group-id" aliases:"msgGroupID" placeholder:"ID" help:"@producerGroupID"`
-	Delay      millis   `placeholder:"TIME" help:"Let the broker's scheduler deliver it this much later."`
+	Delay      millis   `placeholder:"TIME" help:"Let the scheduler deliver it this much later."`
 
 	Reply   bool          `help:"Wait for the answer, and print it."`
 	Timeout time.Duration `default:"10s" help:"With --reply, how long to wait. 0 waits forever."`

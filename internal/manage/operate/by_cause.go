@@ -188,16 +188,19 @@ func SelectBrokers(fix string, brokers []string) string {
 	if strings.Contains(fix, "--all-brokers") || strings.Contains(fix, "--broker") {
 		return fix
 	}
-	var each string
+	var each strings.Builder
 	for _, name := range brokers {
-		each += " --broker " + advice.Argument(name)
+		each.WriteString(" --broker " + advice.Argument(name))
 	}
-	all := each
+	all := each.String()
 	if len(brokers) > 1 {
 		all = " --all-brokers"
 	}
-	fix = networkCommand.ReplaceAllStringFunc(fix, func(command string) string { return command + all })
-	return brokerCommand.ReplaceAllStringFunc(fix, func(command string) string { return command + each })
+	return addFlags(addFlags(fix, networkCommand, all), brokerCommand, each.String())
+}
+
+func addFlags(fix string, commands *regexp.Regexp, flags string) string {
+	return commands.ReplaceAllStringFunc(fix, func(command string) string { return command + flags })
 }
 
 // Judge sets the Attention of each broker from the reports.

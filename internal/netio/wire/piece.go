@@ -2,6 +2,7 @@ package wire
 
 import (
 	"math"
+	"slices"
 
 	"hopwire/internal/base/stepwise"
 	"hopwire/internal/domain/message"
@@ -41,7 +42,7 @@ func (r *reader) addPiece(frame []byte) error {
 	}
 	switch last := len(body.blocks) - 1; {
 	case len(frame) > openwire.LargeFrame: // such a frame has its own memory
-		body.blocks = append(body.blocks, piece.Data[:len(piece.Data):len(piece.Data)])
+		body.blocks = append(body.blocks, slices.Clip(piece.Data))
 	case last >= 0 && len(body.blocks[last]) < openwire.LargeFrame:
 		body.blocks[last] = append(body.blocks[last], piece.Data...)
 	default:

@@ -72,13 +72,14 @@ type Distances struct {
 	// Changed is notified soon after the connectors have changed.
 	Changed core.Listeners[struct{}]
 
-	t         *Table
-	version   int64
-	byBroker  map[message.BrokerID][]*connector // by From; never empty
-	bytes     int                               // of the encodings of all connectors
-	sum       uint64                            // of the hashes of all connectors
-	hasLists  bool                              // some connector has had lists
-	isOfUse   bool                              // this broker has had a link with a messageTTL above 1, or has been asked
+	t        *Table
+	version  int64
+	byBroker map[message.BrokerID][]*connector // by From; never empty
+	bytes    int                               // of the encodings of all connectors
+	sum      uint64                            // of the hashes of all connectors
+	hasLists bool                              // some connector has had lists
+	// isOfUse means that this broker has had a link with a messageTTL above 1, or has been asked.
+	isOfUse   bool
 	asks      bool
 	readers   map[*Link]bool // their peers have asked
 	cache     map[search]map[message.BrokerID]int
