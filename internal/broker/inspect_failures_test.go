@@ -42,6 +42,10 @@ func TestEveryReasonIsAFindingWhileItRepeats(t *testing.T) {
 					message.WithReason(text.Reason, message.Errorf(message.Limit, "no")))
 				h.advance(6 * time.Second)
 			}
+			if text.Reason == message.LoginUnavailable { // which is critical until a login is checked
+				wantFailing(t, h, inspect.Critical, text.Reason)
+				h.b.rt.Failures.LoginCheckedAt = h.b.rt.Mono()
+			}
 			want := inspect.Warning
 			if slices.Contains(byDesign, text.Reason) {
 				want = inspect.Notice

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 )
 
@@ -39,6 +40,18 @@ func TestAHeldLoginKeepsTheCommandsBehindIt(t *testing.T) {
 			h.wantLogins(1, 0)
 		})
 	}
+}
+
+func TestAnOutageOfLoginsIsCriticalUntilACheckSucceeds(t *testing.T) {
+	h := startLoginBroker(t)
+	h.authenticator.down = true
+	h.advance(time.Second)
+	h.beginLogin(credentials("c", "c", "secret"), Remote{})
+	h.checkFor(time.Second)
+	wantFailing(t, h.testBroker, inspect.Critical, message.LoginUnavailable)
+	h.authenticator.down = false
+	h.checkFor(time.Minute)
+	wantFailing(t, h.testBroker, inspect.Notice, message.LoginUnavailable)
 }
 
 func TestAtTheEndOfTheHoldOnlyAClientWithoutFailoverGetsAnError(t *testing.T) {
