@@ -200,7 +200,9 @@ func (o *operator) removeHost() {
 	} else {
 		o.section("From a mesh")
 	}
-	o.shell("! grep -rw mq2 prod --exclude-dir replaced --exclude '*.pem' --exclude ca.key -I")
+	// Only the record of the deployment still names the host, to say what has changed.
+	o.shell("! grep -rw mq2 prod --exclude-dir replaced --exclude '*.pem' --exclude ca.key -I |" +
+		" grep -v 'deployed.json: *\"removes the member mq2:'")
 	o.prints(asApplication+"hopwire consumer ledger --messageCount 2 | grep -o 'from-.*' | sort",
 		"from-the-first-day.*from-the-removed-host")
 }
