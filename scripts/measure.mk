@@ -1,8 +1,8 @@
 # The measurements, which the Makefile includes. docs/contributing/measuring.md has their options.
 
 .PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-jmx \
-	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
-	clients sizing bench-mesh bench-relay bench-duplicates bench-ids bench-floor bench-artemis-perf deps-bench
+	bench-patterns bench-peers bench-stored bench-chart bench-micro scale shops fleet \
+	clients sizing bench-mesh bench-relay bench-duplicates bench-ids bench-floor deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -39,13 +39,11 @@ bench-manual:
 	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
 	$(MAKE) bench-floor ROUNDS=$(ROUNDS)
-	$(MAKE) bench-artemis-perf ROUNDS=$(ROUNDS)
-	$(MAKE) bench-tail
 	$(MAKE) bench-stored ROUNDS=1 ROWS=90,91 BACKLOG=500000 MEASURE=20s
 	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
 	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
-	cat out/bench.md $(patsubst %,out/bench-%.md,peers floor artemis-perf protocols scaling replicated tail stored large behind) >out/$@.md
+	cat out/bench.md $(patsubst %,out/bench-%.md,peers floor protocols scaling replicated stored large behind) >out/$@.md
 
 # Compares a client of a slave with one of the master. 10,000 idle clients need 23,000 open files.
 bench-relay:
@@ -104,18 +102,6 @@ bench-floor: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-floor: ROUNDS ?= 5
 bench-floor:
 	@$(call measure,Floor)
-
-# The load of Artemis's own generator, beside ActiveMQ 6 and Artemis.
-bench-artemis-perf: ROUNDS ?= 3
-bench-artemis-perf: MEASURE ?= 15s
-bench-artemis-perf:
-	@$(call measure,ArtemisPerf)
-
-# PEERS selects among activemq, artemis and rabbitmq. BASE names another hopwire binary.
-bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))
-bench-tail: MEASURE ?= 60s
-bench-tail:
-	@$(call measure,Tail,-peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
 
 # PEERS selects among activemq and artemis. BACKLOG=10000000 makes the backlogs of large bodies 20 GB.
 bench-stored: export HOPWIRE_BASE = $(abspath $(BASE))

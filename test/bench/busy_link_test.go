@@ -49,7 +49,7 @@ func overBusyLink(c busyLink) trial {
 			o.InFlight = 3
 		}
 		f := figures{}
-		must.Get(load.Probe(l.step(), o, func() {
+		must.OK(l.t, load.During(l.step(), o, func() {
 			began, before := time.Now(), link.Passed(direction)
 			for len(f) == 0 || time.Since(began) < 3*l.measure {
 				for _, b := range way {
@@ -60,7 +60,7 @@ func overBusyLink(c busyLink) trial {
 			}
 			used := float64(link.Passed(direction)-before) / time.Since(began).Seconds()
 			f[linkRate] = used * 8 / 1e6
-		}))(l.t)
+		}))
 		return f
 	}
 }

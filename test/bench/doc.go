@@ -19,8 +19,6 @@
 //
 // The capacity of a mesh is derived from the CPU time of its brokers, with and without their links.
 //
-// The tail latency is measured on one broker after the other, each alone on the machine.
-//
 // Compare the CPU time per message received, because rates also depend on the machine's other load.
 // No figure fails a test.
 package bench

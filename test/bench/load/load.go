@@ -58,22 +58,9 @@ func (r *run) measure(ctx context.Context, o Options) Result {
 	return Result{}
 }
 
-// Tail is a distribution of the time from the scheduled send to receipt.
-type Tail struct {
-	P50, P99, P999, Max time.Duration
-	Received            int64
-	// Late is the 99.9th percentile of the time from the scheduled send to the real one. Unless the
-	// producer waits for the broker, the machine alone causes it.
-	Late time.Duration
-}
-
-// Probe measures the latency of one producer with a Rate while meanwhile runs, and until the
-// messages sent by then have arrived. After an error the result has those that did arrive.
-func Probe(ctx context.Context, o Options, meanwhile func()) (Tail, error) {
-	var consumers []*consumer
-	var late hist
-	o.late = &late
-	err := withRun(ctx, o, func(ctx context.Context, r *run) error {
+// During runs a load while meanwhile runs, and then waits for the messages that were sent.
+func During(ctx context.Context, o Options, meanwhile func()) error {
+	return withRun(ctx, o, func(ctx context.Context, r *run) error {
 		if err := r.subscribe(ctx); err != nil {
 			return err
 		}
@@ -82,15 +69,10 @@ func Probe(ctx context.Context, o Options, meanwhile func()) (Tail, error) {
 		}
 		r.lanes[0].awaitCount(1)
 		_ = rungroup.Sleep(ctx, o.Warm) // withRun reports the end of ctx
-		consumers = r.consumers
-		r.measuring.Store(true)
 		meanwhile()
 		r.finish()
 		return nil
 	})
-	all := latencies(consumers)
-	return Tail{P50: all.quantile(.5), P99: all.quantile(.99), P999: all.quantile(.999),
-		Max: all.quantile(1), Received: all.n, Late: late.quantile(.999)}, err
 }
 
 // finish stops the producers, and waits for every message that they sent.

@@ -33,7 +33,6 @@ type Options struct {
 	Persistent   bool
 	Window       int     // most unconfirmed sends; 0 requests no confirmations
 	Rate         float64 // messages per second and producer; 0 is unlimited
-	Burst        int     // messages that are sent together at that Rate; default 1
 	InFlight     int     // most messages sent and not yet received; 0 is unlimited
 	Lanes        int     // independent copies of the load, each with its own Dest; default 1
 	Behind       bool    // Dest has a backlog, which stays: consumers take only as many as are sent
@@ -63,8 +62,6 @@ type Options struct {
 	Warm    time.Duration // from the first deliveries until measuring begins
 	Measure time.Duration // longer if nothing arrives in that time
 	PIDs    []int         // the broker processes whose CPU is counted
-
-	late *hist // for Probe, whose one producer records how late it sends
 }
 
 // MaxGroups is so many groups that each message of a load has a new one.
@@ -76,7 +73,6 @@ func (o Options) withDefaults() Options {
 	o.Consumers = max(1, o.Consumers)
 	o.Size = cmp.Or(o.Size, 1024)
 	o.Prefetch = cmp.Or(o.Prefetch, prefetch)
-	o.Burst = max(1, o.Burst)
 	o.Lanes = max(1, o.Lanes)
 	o.Queues = max(1, o.Queues)
 	return o

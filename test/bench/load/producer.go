@@ -21,7 +21,6 @@ type producer struct {
 	bodies *bodies
 	open   int       // unconfirmed sends
 	due    time.Time // of the last message, if there is a Rate
-	burst  int       // messages that are still to be sent at that time
 	pacer  *pacer    // nil without a Rate
 }
 
@@ -80,7 +79,7 @@ func (p *producer) produce(n int) error {
 		if err := p.put(body); err != nil {
 			return err
 		}
-		if len(p.out) >= flushBytes || p.pacer != nil && p.burst == 0 {
+		if len(p.out) >= flushBytes || p.pacer != nil {
 			if err := p.flush(); err != nil {
 				return err
 			}
@@ -95,17 +94,8 @@ func (p *producer) nextBody() ([]byte, error) {
 	if p.pacer == nil {
 		return p.bodies.next(time.Now()), nil
 	}
-	if p.burst > 0 {
-		p.burst--
-		return p.bodies.next(p.due), nil
-	}
-	o := &p.lane.o
-	p.burst = o.Burst - 1
-	p.due = p.due.Add(time.Duration(float64(o.Burst) * float64(time.Second) / o.Rate))
+	p.due = p.due.Add(time.Duration(float64(time.Second) / p.lane.o.Rate))
 	err := p.pacer.waitUntil(p.due)
-	if o.late != nil {
-		o.late.add(time.Since(p.due))
-	}
 	return p.bodies.next(p.due), err
 }
 
