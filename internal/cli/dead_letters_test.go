@@ -11,7 +11,9 @@ func TestDeadLettersReadsTheQueuesOfEveryStrategy(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Policy: `<policyEntry queue=">"
 		expireMessagesPeriod="50"><deadLetterStrategy><individualDeadLetterStrategy queuePrefix="failed."
 		processNonPersistent="true"/></deadLetterStrategy></policyEntry>`})
-	expect(t, exitDone, `There are no dead letters`, "dead-letters")
+	const none = `there are no dead letters: no running broker has a dead letter queue`
+	expect(t, exitFailed, none, "dead-letters")
+	expect(t, exitFailed, none, "dead-letters", "--json")
 	sendTo(t, b.URL(), "sound")
 	for _, queue := range []string{"pay", "ship"} {
 		expect(t, exitDone, `sent`, "producer", "--brokerUrl="+b.URL(), queue, "--messageCount=2",

@@ -96,11 +96,15 @@ func readMatching(ctx context.Context, brokers []*target.Broker, pattern message
 		return reports, err
 	})
 	reports := defaultQueueFirst(slices.Concat(lists...))
-	if err != nil || len(reports) > 0 || pattern.IsZero() {
+	if err != nil || len(reports) > 0 {
 		return reports, err
 	}
-	return nil, message.Errorf(message.NotFound,
-		"no running broker has a queue that matches %s (asked: %s)", pattern, target.Names(brokers))
+	// Scripts take this exit code to mean that there is no such queue.
+	what := "there are no dead letters: no running broker has a dead letter queue"
+	if !pattern.IsZero() {
+		what = "no running broker has a queue that matches " + pattern.String()
+	}
+	return nil, message.Errorf(message.NotFound, "%s (asked: %s)", what, target.Names(brokers))
 }
 
 // defaultQueueFirst gives the reports of ActiveMQ.DLQ the places that they have without the others,

@@ -31,14 +31,11 @@ func newDeadLetterReport(broker, queue string, r *operate.SearchResult) DeadLett
 // printDeadLetters prints the reports as tables, or as one JSON array.
 func printDeadLetters(out io.Writer, reports []DeadLetterReport, asJSON bool) error {
 	if asJSON {
-		text, err := json.MarshalIndent(manage.List[DeadLetterReport](reports), "", "  ")
+		text, err := json.MarshalIndent(reports, "", "  ")
 		if err == nil {
 			_, err = terminal.Fprintln(out, terminal.JSON(text))
 		}
 		return err
-	}
-	if len(reports) == 0 {
-		terminal.Fprintln(out, "There are no dead letters.")
 	}
 	for _, r := range reports {
 		if err := r.print(out, "broker "+r.Broker); err != nil {

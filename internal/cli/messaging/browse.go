@@ -80,6 +80,7 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 			return err
 		}
 	}
+	c.noteCluster(s.Err)
 	if c.URL, err = chooseURL(ctx, c.Broker, c.URL); err != nil {
 		return err
 	}

@@ -50,16 +50,22 @@ func (c *Browse) selection() (_ target.Flags, isManaged bool, err error) {
 	if c.HTTP != "" {
 		f.URLs = []string{c.HTTP}
 	}
-	hasClientURL := !isDefaultURL(c.URL) || os.Getenv(urlVariable) != "" || c.Broker != nil
-	if os.Getenv(target.AdminURLVariable) != "" && !hasClientURL && !f.Named() {
-		c.AllBrokers = true // A broker on this machine is not the one that the operator means.
-	}
 	isManaged = c.AllBrokers || f.Named()
 	if isManaged && (!isDefaultURL(c.URL) || (c.Broker != nil && f.Broker == nil)) {
 		return f, false, command.UsageError("--brokerUrl is a client's address, which reaches one" +
 			" broker; for --all-brokers, give --broker NAME, or --url with a broker's HTTP port")
 	}
 	return f, isManaged, nil
+}
+
+// noteCluster tells an operator who has selected a cluster that browse reads localhost. Scripts
+// rely on that default, so the cluster's variable must not change it.
+func (c *Browse) noteCluster(errOut io.Writer) {
+	hasClientURL := !isDefaultURL(c.URL) || os.Getenv(urlVariable) != "" || c.Broker != nil
+	if os.Getenv(target.AdminURLVariable) != "" && !hasClientURL {
+		terminal.Fprintf(errOut, "hopwire: browse asks the broker on this machine; to read the cluster"+
+			" of $%s, add --all-brokers\n", target.AdminURLVariable)
+	}
 }
 
 // runManaged returns errAsClient if the one broker can only be browsed as a client.
