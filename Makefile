@@ -38,7 +38,7 @@ slowmark = need.Slow[(]
 idlemark = need.Idle[(]
 soakmark = need.(Soak|Soaks|SoakTime|Reference)[(]
 # The signs of a test that race skips, shortens or allows more time.
-unraced  = (need.Long|need.NoRace|testing.Short|wait.CPULimit)[(]|^//go:build .*race
+unraced  = (need.Long|testing.Short|wait.CPULimit)[(]|^//go:build .*race
 
 # A higher GOGC saves the compiler and the linker a tenth of their time. Only CI records the time of
 # each package, because -exec switches Go's test cache off.

@@ -54,7 +54,7 @@ func TestARefusedTransactionReportsWhy(t *testing.T) {
 // The largest --messageSize fits into a default frame, with its headers. The test is not parallel,
 // because a garbage collection stops the whole process until a copy of the body has ended.
 func TestTheLargestMessageIsTaken(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	queue := strings.Repeat("Q", 1000)
 	for _, size := range []string{"--messageSize", "--textMessageSize"} {

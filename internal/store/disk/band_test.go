@@ -69,7 +69,7 @@ func TestATopicMessageStaysExactlyWhileAnyBandRefersToIt(t *testing.T) {
 }
 
 func TestABacklogOfTenPrioritiesIsNotWrittenAgainAndAgain(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	l := newBacklogs(t, 1, 1<<20)
 	for range 96 {
 		b := l.batch(256, 1<<10)

@@ -39,7 +39,7 @@ func withBlobFiles(t *testing.T) (dir string, before *contents) {
 }
 
 func TestDamageToABlobFileIsNamedAndARepairKeepsTheOtherBodies(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	original, before := withBlobFiles(t)
 	flip := func(fromEnd func(size int) int) func(*testing.T, string, []string) {

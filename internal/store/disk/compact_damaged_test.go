@@ -157,7 +157,7 @@ func soon(t *testing.T, s *disk.Store, what string, is func() bool) {
 // Dropping tables next to damage loses no live message, neither readable ones nor those that may
 // become readable again.
 func TestOnlyDeletedMessagesAreDroppedBesideDamage(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	const count, every = 20_000, 10_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, Poll: 50 * time.Millisecond,
 		ReserveBytes: -1})
@@ -273,7 +273,7 @@ func (f failingHeader) ReadAt(b []byte, at int64) (int, error) {
 
 // An Open that fails while a compaction is stalled at damage returns, and releases the directory.
 func TestAFailingOpenOfADamagedStoreReturns(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	const count = 20_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, ReserveBytes: -1})
 	disk.HoldCompactions(f.t, f.s)
@@ -371,7 +371,7 @@ func twoTables(t *testing.T) (*disk.Store, *atomic.Int32) {
 // loop, and new writes are compacted.
 func TestDamagedTablesStopNoWrites(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	s, warnings := twoTables(t)
 	end := make(chan error, 1)
 	go func() { end <- putAndDelete(s, 100<<20) }()

@@ -16,7 +16,7 @@ import (
 // written before that all of pebble's write-ahead logs are waiting to be reused.
 func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	const count, size, limit = 1000, 100_000, 8 << 20
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: limit,
 		Poll: 5 * time.Millisecond, ReserveBytes: -1, MemTableBytes: 4 << 20})
@@ -89,7 +89,7 @@ func TestWritesCountAsUsedAtOnce(t *testing.T) {
 
 // Live messages keep the store near its limit, while others are put and deleted.
 func TestAStoreNearItsLimitIsNotFlushedAtEveryTick(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	need.Slow(t)
 	const live, size, each = 4000, 10_000, 100
 	ticks := int64(rounds(1200, 200))

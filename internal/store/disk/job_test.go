@@ -13,7 +13,7 @@ import (
 )
 
 func TestDamagedJobsAreReportedAndARepairKeepsTheOthers(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	const n = 2000
 	f, q := newTestStore(t), message.Destination{Kind: message.Queue, Name: "q"}
 	bodies := noise(n * 500)

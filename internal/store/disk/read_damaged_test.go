@@ -122,7 +122,7 @@ func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 // The subscription's references and the topic log are damaged in turn. Everything outside the
 // damage is still read.
 func TestADamagedBlockOfATopicAffectsNoOthers(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	const to = 4001
 	for _, of := range []string{"log", "references"} {
 		// To get a table of their own, the references are put after their messages. The store must not

@@ -68,7 +68,7 @@ func openMem(t *testing.T, fs vfs.FS) *Store {
 }
 
 func TestNoRecordOutlivesItsMessage(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	need.Slow(t)
 	looked, kinds := 0, map[byte]int{}
 	for seed := range rounds(20, 4) {
@@ -141,7 +141,7 @@ func TestNoRecordOutlivesItsMessage(t *testing.T) {
 // The head of a topic log advances one message at a time. Few messages remain below it, whatever
 // their size, also after a reopen.
 func TestALogsMessagesAreRemovedBelowItsHead(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	for _, c := range []struct {
 		name        string
 		size, holes int
@@ -268,7 +268,7 @@ func TestAHeadThatJumpsOverFewMessagesGetsNoRangeTombstone(t *testing.T) {
 // All range deletes of one Apply share one scan of the expirations, so fifty cost only a few times
 // as much as one.
 func TestRangeDeletesShareOneScanOfExpirations(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	const others, ranges, times = 40_000, 50, 10
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, ReserveBytes: -1})
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 // reports this.
 func TestARepairNeedsNoManifest(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	cut := func(n int) func([]byte) []byte { return func(b []byte) []byte { return b[:n] } }
 	for _, c := range []struct {
@@ -64,7 +64,7 @@ func TestARepairNeedsNoManifest(t *testing.T) {
 // A table of the wrong length does not make the manifest unusable. Only its missing records are
 // lost, and they are counted.
 func TestATableOfAnotherLengthIsReadAsFarAsItGoes(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	for _, c := range []struct {
 		name        string
 		change      func(b []byte) []byte
@@ -233,7 +233,7 @@ func TestARepairReportsMessagesThatMayReappear(t *testing.T) {
 // A table that was flushed during a snapshot has two versions of a key. The older value is in a
 // value block, which cannot be located if the table's tail is damaged.
 func TestARepairReadsTablesOfTwoRecordsOfAKey(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	for _, more := range []int{0, 3000} {
 		f := newTestStore(t)
 		headers := func(count int) (ops []store.Op) {
@@ -281,7 +281,7 @@ func TestARepairReadsTablesOfTwoRecordsOfAKey(t *testing.T) {
 // A directory that has lost all tables and logs is not repaired into an empty store, which would be
 // a silent loss.
 func TestRemainsOfAStoreDoNotOpenAsAnEmptyOne(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	for _, left := range []string{"known", "marker.*", "OPTIONS-*", "MANIFEST-*"} {
 		dir := killed(t, 300)
 		keep := inDB(t, dir, left)
@@ -310,7 +310,7 @@ func TestRemainsOfAStoreDoNotOpenAsAnEmptyOne(t *testing.T) {
 // A repair handles the damage that Open refuses, and keeps the writes before and after it.
 func TestARepairRecoversDamagedLogsAndManifests(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	flip := func(at int, by byte) func(b []byte) []byte {
 		return func(b []byte) []byte { b[disk.ChunkBytes(b)*at/1000] ^= by; return b }

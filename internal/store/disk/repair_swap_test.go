@@ -76,7 +76,7 @@ func inspect(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
 // After a power failure at any moment of a repair, the store is either unchanged or repaired, and
 // no partial files remain.
 func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	need.Slow(t)
 	t.Parallel()
 	mem, readable := small(t)
@@ -128,7 +128,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 // A repair that fails at any step of the swap reports it, and leaves a store that can be repaired.
 func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	base, readable := small(t)
 	clone := func(mem *vfs.MemFS) *vfs.MemFS {
@@ -211,7 +211,7 @@ func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 // files of a killed repair are deleted.
 func TestForeignFilesInARepairDirectoryAreKept(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	write := func(dir string, names ...string) {
 		t.Helper()

@@ -210,7 +210,7 @@ func copyOf(t *testing.T, dir, pattern string, at float64) string {
 // consistent.
 func TestARepairKeepsEverythingReadable(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	dir, before := everything(t)
 	lost := map[string]int{}
@@ -269,7 +269,7 @@ func TestARepairKeepsEverythingReadable(t *testing.T) {
 
 // A second repair within the same second does not overwrite the files that the first one kept.
 func TestARepairTakesANameThatIsFree(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	dir, _ := everything(t)
 	to := copyOf(t, dir, "*.sst", 0.3)
 	for n := range 300 {
@@ -403,7 +403,7 @@ func compareReceipts(t *testing.T, at string, a, b store.DedupState, lost map[st
 // later messages and the latest headers.
 func TestARepairFindsRecordsNextToDamage(t *testing.T) {
 	need.Slow(t)
-	need.NoRace(t)
+	need.Long(t)
 	t.Parallel()
 	f := newTestStore(t)
 	old := []store.Op{header(1, message.Queue, 301, 300), header(2, message.Queue, 301, 300)}

@@ -36,7 +36,7 @@ func TestNoTableSpansALongSeriesOfRecords(t *testing.T) {
 // The range tombstones at the start of a long series get tables of their own. If those never
 // overlapped, pebble would leave them in level 0, and would keep the tables that they cover.
 func TestTheTablesOfALongSeriesDoNotPileUp(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	need.Slow(t)
 	const peer, kept, recordsPerBatch = "b", 2 * minLongSeries, 4000
 	for _, dropAtOnce := range []uint64{recordsPerBatch, minLongSeries + 64} {

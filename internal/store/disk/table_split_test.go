@@ -60,7 +60,7 @@ func (l *backlogs) commit(b *store.Batch) {
 }
 
 func TestABacklogIsNotWrittenAgainAndAgain(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	for _, queues := range []store.DestID{1, 4} {
 		l := newBacklogs(t, queues, 1<<20)
 		for range 96 {

@@ -18,7 +18,7 @@ import (
 // An intact manifest or log from another store, or from an older copy of this one, is damage. A
 // repair does not use it.
 func TestAForeignManifestOrLogIsDetected(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	another := func(file string) func(b []byte) []byte {
 		return func([]byte) []byte {
 			b, err := os.ReadFile(inDB(t, killedOf(t, 320, 1001), file))

@@ -61,7 +61,7 @@ func countIn(t *testing.T, dir string) (int, error) {
 // If durable data is missing or changed, Open refuses and deletes nothing. Pebble alone would take
 // it for a torn write, and delete the tables as leftovers.
 func TestOpenRefusesFilesThatDifferFromTheLedger(t *testing.T) {
-	need.NoRace(t)
+	need.Long(t)
 	cut := func(n int) func(b []byte) []byte {
 		return func(b []byte) []byte { return b[:len(b)*n/10] }
 	}

@@ -26,15 +26,6 @@ func Long(t testing.TB) {
 	}
 }
 
-// NoRace marks a test that would take the race detector minutes, such as one that rewrites a closed
-// store. `make test-slow` runs it.
-func NoRace(t testing.TB) {
-	t.Helper()
-	if raced {
-		t.Skipf("need.NoRace: too long for the detector; to run it: make test-all")
-	}
-}
-
 // Idle marks a test that limits how long something may take. It is skipped if HOPWIRE_BUSY is set,
 // as by every target that runs several packages at once. `make test-timed` runs it.
 func Idle(t testing.TB) {

@@ -1,5 +1,0 @@
-//go:build race
-
-package need
-
-const raced = true
