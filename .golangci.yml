@@ -74,9 +74,13 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/domain/message/**"]
           allow: [hopwire/openwire/primitive]
+        looptest:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/base/loop/looptest/**"]
+          allow: [hopwire/internal/base/loop$]
         values:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/base/loop/**",
+          files: ["!$test", "${config-path}/internal/base/loop/*.go",
             "${config-path}/internal/domain/{network,policy,selector}/**"]
           allow: [hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector/xpath]

@@ -90,7 +90,7 @@ func TestARefusedAdvisoryConsumerIsRetried(t *testing.T) {
 		!strings.Contains(said, "User b") {
 		t.Errorf("explained as %s %q", r, said)
 	}
-	began := w.env.now
+	began := w.env.Now
 	var at []int
 	for len(at) < 8 {
 		w.env.advance(tick)
@@ -98,9 +98,9 @@ func TestARefusedAdvisoryConsumerIsRetried(t *testing.T) {
 		if len(ids) == 0 {
 			continue
 		}
-		at = append(at, int((w.env.now - began).Seconds()))
+		at = append(at, int((w.env.Now - began).Seconds()))
 		w.dial.receive(&message.Response{Correlation: ids[0], Exception: notAllowed(filter)})
-		began = w.env.now
+		began = w.env.Now
 	}
 	if !slices.Equal(at, []int{1, 2, 4, 8, 16, 32, 60, 60}) {
 		t.Errorf("asked after %v s", at)

@@ -208,7 +208,7 @@ func (w *world) failedFor(name, why string) {
 		w.t.Fatalf("%s: the link is open", name)
 	}
 	live := w.manager.sessions.Find(func(*session.Session) bool { return true })
-	if n := w.env.live(); n != 1 || len(w.local.subs) != 0 || live != nil {
+	if n := w.env.Pending(); n != 1 || len(w.local.subs) != 0 || live != nil {
 		w.t.Fatalf("%s: %d timers, %d subscriptions, a session left: %t", name, n,
 			len(w.local.subs), live != nil)
 	}
@@ -256,7 +256,7 @@ func TestStopDrainsAnswersThenSaysGoodbye(t *testing.T) {
 		t.Errorf("sent %v, done %d", sent, done)
 	}
 	w.env.advance(time.Hour)
-	if n := w.env.live(); n != 0 || len(w.dialer.dials) != 1 {
+	if n := w.env.Pending(); n != 0 || len(w.dialer.dials) != 1 {
 		t.Errorf("%d timers and %d dials after Stop", n, len(w.dialer.dials))
 	}
 	w.c.Start()
@@ -306,7 +306,7 @@ func TestStopWhileDialling(t *testing.T) {
 	}
 	late := &fakeLink{}
 	w.dialer.last().up(late, Hello{})
-	if late.closed == "" || w.env.live() != 0 {
+	if late.closed == "" || w.env.Pending() != 0 {
 		t.Error("a late connection is kept")
 	}
 }

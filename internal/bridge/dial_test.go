@@ -103,7 +103,7 @@ func TestSilentAddressesEndInAFailureAndLeaveNothingBehind(t *testing.T) {
 				t.Errorf("%s: the dial of %s goes on", name, d.uri)
 			}
 		}
-		if n := w.env.live(); n != 0 {
+		if n := w.env.Pending(); n != 0 {
 			t.Errorf("%s: %d timers are left", name, n)
 		}
 	}

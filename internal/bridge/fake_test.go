@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/selectorset"
 	"hopwire/internal/domain/message"
@@ -33,38 +33,26 @@ const (
 
 // fakeEnv is a loop with a manual clock.
 type fakeEnv struct {
-	now    time.Duration
-	soon   []func()
-	timers []*fakeTimer
-	order  int
-	rand   uint64
-	idle   bool // for benchmarks: forget new timers
+	looptest.Clock
+	soon []func()
+	rand uint64
+	idle bool // for benchmarks: forget new timers
 }
 
-type fakeTimer struct {
-	at    time.Duration
-	order int
-	f     func()
-	dead  bool
-}
-
-func (t *fakeTimer) Stop() { t.dead = true }
-
-func (e *fakeEnv) Wall() int64         { return 1_700_000_000_000 + e.now.Milliseconds() }
-func (e *fakeEnv) Mono() time.Duration { return e.now }
-func (e *fakeEnv) Look() time.Duration { return e.now }
-func (e *fakeEnv) Soon(f func())       { e.soon = append(e.soon, f) }
-func (e *fakeEnv) Rand() uint64        { e.rand += 0x9e3779b97f4a7c15; return e.rand }
+func (e *fakeEnv) Wall() int64   { return 1_700_000_000_000 + e.Now.Milliseconds() }
+func (e *fakeEnv) Soon(f func()) { e.soon = append(e.soon, f) }
+func (e *fakeEnv) Rand() uint64  { e.rand += 0x9e3779b97f4a7c15; return e.rand }
 
 func (e *fakeEnv) After(d time.Duration, f func()) loop.Timer {
 	if e.idle {
-		return &fakeTimer{}
+		return forgottenTimer{}
 	}
-	e.order++
-	t := &fakeTimer{at: e.now + max(0, d), order: e.order, f: f}
-	e.timers = append(e.timers, t)
-	return t
+	return e.Clock.After(d, f)
 }
+
+type forgottenTimer struct{}
+
+func (forgottenTimer) Stop() {}
 
 // settle runs the functions queued with Soon.
 func (e *fakeEnv) settle() {
@@ -77,29 +65,8 @@ func (e *fakeEnv) settle() {
 
 // advance moves the clock and runs each timer at its time.
 func (e *fakeEnv) advance(d time.Duration) {
-	end := e.now + d
 	e.settle()
-	for {
-		e.timers = slices.DeleteFunc(e.timers, func(t *fakeTimer) bool { return t.dead })
-		if len(e.timers) == 0 {
-			break
-		}
-		t := slices.MinFunc(e.timers, func(a, b *fakeTimer) int {
-			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order))
-		})
-		if t.at > end {
-			break
-		}
-		e.now, t.dead = max(e.now, t.at), true
-		t.f()
-		e.settle()
-	}
-	e.now = end
-}
-
-func (e *fakeEnv) live() int {
-	e.timers = slices.DeleteFunc(e.timers, func(t *fakeTimer) bool { return t.dead })
-	return len(e.timers)
+	e.AdvanceWith(d, e.settle)
 }
 
 // fakeLocal is a local broker that logs the calls it receives.

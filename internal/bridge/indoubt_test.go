@@ -301,7 +301,7 @@ func TestAPeerThatRefusesTheLoginTookNothing(t *testing.T) {
 func TestARefusedLoginDoesNotEndAPeerOutage(t *testing.T) {
 	w := newWorld(t, nil)
 	w.lose()
-	for w.env.now < 2*w.c.opts.InDoubtTimeout {
+	for w.env.Now < 2*w.c.opts.InDoubtTimeout {
 		w.env.advance(w.waitOf())
 		w.connect(Hello{HopwireLevel: 1})
 		w.env.advance(10 * time.Millisecond)
@@ -311,9 +311,9 @@ func TestARefusedLoginDoesNotEndAPeerOutage(t *testing.T) {
 			break
 		}
 	}
-	if w.env.now < w.c.opts.InDoubtTimeout ||
-		w.env.now > w.c.opts.InDoubtTimeout+w.c.opts.MaxReconnectDelay {
-		t.Errorf("%d messages are in doubt after %v", len(w.local.inDoubt), w.env.now)
+	if w.env.Now < w.c.opts.InDoubtTimeout ||
+		w.env.Now > w.c.opts.InDoubtTimeout+w.c.opts.MaxReconnectDelay {
+		t.Errorf("%d messages are in doubt after %v", len(w.local.inDoubt), w.env.Now)
 	}
 }
 

@@ -10,7 +10,7 @@ func TestADeadlineThatPassesWhileTheLoopIsHeldUpBeginsAgain(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.InDoubtTimeout = options.NeverTimeout })
 	w.local.inDoubt = inDoubtEntries(1)
 	w.connect(Hello{HopwireLevel: 1})
-	w.env.now += 2 * queryTimeout
+	w.env.Now += 2 * queryTimeout
 	w.env.advance(0)
 	w.state(Resolving)
 	w.env.advance(queryTimeout)

@@ -180,8 +180,8 @@ func TestStopPhasesHaveTimeLimits(t *testing.T) {
 	c.staysOpen = true
 	id := c.consumeWith("c", q, 400, "")
 	stopped, n := h.beginStop(), 0
-	for began := h.now; !c.sawEOF; n++ {
-		if h.now-began > settleTime {
+	for began := h.Now; !c.sawEOF; n++ {
+		if h.Now-began > settleTime {
 			t.Fatal("an active client did not get EOF in time")
 		}
 		c.ackAsync(id, q, c.delivered[n], noTx)
@@ -322,8 +322,8 @@ func TestStopReportsEachPhase(t *testing.T) {
 	c.staysOpen = true
 	c.consumeWith("c", queueQ, 1, "")
 	var at []time.Duration
-	began := h.now
-	record := func() { at = append(at, h.now-began) }
+	began := h.Now
+	record := func() { at = append(at, h.Now-began) }
 	h.b.Stop(record, record)
 	h.run()
 	h.advance(settleSilence)

@@ -179,10 +179,10 @@ func TestPullWaitsForPageWithoutPolling(t *testing.T) {
 	g := h.connect("g", "g", "", nil)
 	id := message.ConsumerID{Connection: "g", Session: 1}
 	g.do(&message.ConsumerInfo{ID: id, Destination: q})
-	timers := len(h.timers)
+	timers := h.unfiredTimers()
 	g.Handle(&message.MessagePull{Consumer: id, Destination: q, Timeout: -1})
 	h.b.EndIteration()
-	if len(h.timers) != timers {
+	if h.unfiredTimers() != timers {
 		t.Error("the pull has set a timer")
 	}
 	h.run()

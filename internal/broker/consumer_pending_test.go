@@ -203,7 +203,7 @@ func TestPendingLimitCostIsIndependentOfBacklog(t *testing.T) {
 		d := h.b.dests.Find(topicNamed("t"))
 		first := p.newMessage("p", topicNamed("t"), 0)
 		send := func(n int64) {
-			h.now += time.Millisecond
+			h.Now += time.Millisecond
 			m := first.Clone()
 			m.Persistent, m.BrokerSequence = false, n
 			if ms := c.ttl(n); ms > 0 {

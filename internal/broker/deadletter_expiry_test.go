@@ -213,9 +213,9 @@ func TestPagedOutMessagesExpireWithinOnePeriod(t *testing.T) {
 	h.sendExpiring(queueNamed("q"), 3000)
 	g := h.connect("long", "long", "", nil)
 	g.produce("long", queueNamed("q"), 1)
-	now := h.now
+	now := h.Now
 	h = startBroker(t, h.disk, policies)
-	h.now = now
+	h.Now = now
 	h.b.InDoubt("ID:p", message.EntryRef{}, 1000, func([]network.InDoubtEntry) {})
 	h.run()
 	h.advance(31 * time.Second)
@@ -257,8 +257,8 @@ func TestExpiryScanOfMemoryRunsInSlices(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	h.sendExpiring(queueNamed("q"), 2*dest.ScanEntries+100)
 	h.sendExpiring(queueNamed("r"), 100)
-	h.now += policy.Unconfigured().Expiry.Period
-	h.fireDueTimers()
+	h.Now += policy.Unconfigured().Expiry.Period
+	h.RunDue()
 	q := h.b.dests.Find(queueNamed("q")).Queue
 	if n := q.Len(); n != dest.ScanEntries+100 {
 		t.Errorf("%d are left after one slice, want %d", n, dest.ScanEntries+100)
@@ -273,9 +273,9 @@ func TestExpiryOnFullStoreDeadLettersOnce(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	h.sendExpiring(queueNamed("q"), 50)
 	h.sendExpiring(queueNamed("r"), 9*queue.PageEntries)
-	now := h.now
+	now := h.Now
 	h = startBroker(t, h.disk, nil)
-	h.now = now
+	h.Now = now
 	h.disk.SetCapacity(1, 1000)
 	const all = 50 + 9*queue.PageEntries
 	for range 6 {
@@ -310,16 +310,6 @@ func TestExpiryOnFullStoreDeadLettersOnce(t *testing.T) {
 	if n := len(h.storedMessages(q.Name)) + len(h.storedMessages(r.Name)); n != 0 ||
 		q.StoredCount()+r.StoredCount() != 0 {
 		t.Errorf("%d stay stored, counted %d", n, q.StoredCount()+r.StoredCount())
-	}
-}
-
-// fireDueTimers fires the timers that are due. Unlike advance, it runs nothing that they schedule.
-func (h *testBroker) fireDueTimers() {
-	for _, x := range h.timers {
-		if x.f != nil && x.at <= h.now {
-			x.f()
-			x.f = nil
-		}
 	}
 }
 

@@ -92,7 +92,7 @@ func TestPurgeDeletesUndiscoveredDamage(t *testing.T) {
 	q := queueNamed("q")
 	h := startBroker(t, nil, nil)
 	h.sendExpiring(q, 300)
-	now := h.now
+	now := h.Now
 	id := h.b.dests.Find(q).ID
 	h = startBrokerAt(t, now, h.disk, nil)
 	h.disk.Damage(id, 100, 300)

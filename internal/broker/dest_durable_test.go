@@ -499,7 +499,7 @@ func TestDispatchToManyDurablesSpansIterations(t *testing.T) {
 	for n := range many {
 		subscribers = append(subscribers, h.subscribe(fmt.Sprint("c", n), "s", "T", nil))
 	}
-	now := h.now
+	now := h.Now
 	h.mono = func() time.Duration { now += time.Millisecond / 4; return now }
 	g := h.connect("g", "g", "", nil)
 	first, second := g.newMessage("g", topicNamed("T"), 1), g.newMessage("g", topicNamed("T"), 2)

@@ -48,7 +48,7 @@ func startPicker(t *testing.T, depth int64, change func(*Options, *policy.Entry)
 			h.run()
 		}
 	}
-	h = startBrokerAt(t, h.now, h.disk, options)
+	h = startBrokerAt(t, h.Now, h.disk, options)
 	h.skipStoreCheck = true
 	return picker{h.connect("c", "c", "", nil), q}
 }

@@ -106,9 +106,9 @@ func TestMessagesOfOfflineDurableExpire(t *testing.T) {
 	h.subscribe("b", "s", "T", nil).leave()
 	h.sendExpiring(topicNamed("T"), 500)
 	h.publish("T", 1, 1)
-	now := h.now
+	now := h.Now
 	h = startBroker(t, h.disk, nil)
-	h.now = now
+	h.Now = now
 	h.advance(61 * time.Second)
 	if a, b := len(h.storedOf("a")), len(h.storedOf("b")); a != 1 || b != 1 {
 		t.Errorf("a keeps %d, b %d", a, b)
@@ -151,14 +151,14 @@ func TestUnreadableMessageIsDeleted(t *testing.T) {
 		h := startBroker(t, nil, nil)
 		h.subscribe("a", "s", "T", nil).leave()
 		h.sendExpiring(d, 5)
-		now := h.now
+		now := h.Now
 		id, at := h.b.dests.Find(d).ID, func() []store.Stored { return h.storedMessages(d) }
 		if d.IsTopic() {
 			id, at = h.b.dests.Durables()[0].Dest.ID, func() []store.Stored { return h.storedOf("a") }
 		}
 		bad := map[store.Seq]bool{at()[0].Seq: true, at()[3].Seq: true}
 		h = startBroker(t, h.disk, nil)
-		h.now, h.unreadableSeqs = now, bad
+		h.Now, h.unreadableSeqs = now, bad
 		c := h.connect("c", "c", "", nil)
 		if !d.IsTopic() {
 			c.browse("c", d, 100)
@@ -207,9 +207,9 @@ func TestBrowseExplainAndExpirySkipUnreadableMessage(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	q := queueNamed("q")
 	h.sendExpiring(q, 5)
-	now := h.now
+	now := h.Now
 	h = startBroker(t, h.disk, nil)
-	h.now, h.unreadableSeqs = now, map[store.Seq]bool{h.storedMessages(q)[2].Seq: true}
+	h.Now, h.unreadableSeqs = now, map[store.Seq]bool{h.storedMessages(q)[2].Seq: true}
 	c := h.connect("c", "c", "", nil)
 	c.browse("c", q, 100)
 	if len(c.delivered) != 4 {

@@ -166,9 +166,9 @@ func TestIDsLeaveTheStoreAfterTheirWindow(t *testing.T) {
 			}
 			switch restart {
 			case "with the window":
-				h = startBrokerAt(t, h.now, h.disk.CrashClone(0), withWindow)
+				h = startBrokerAt(t, h.Now, h.disk.CrashClone(0), withWindow)
 			case "without the window": // the first send of a failover client reads the records
-				h = startBrokerAt(t, h.now, h.disk.CrashClone(0), nil)
+				h = startBrokerAt(t, h.Now, h.disk.CrashClone(0), nil)
 				h.connectFailover("f", false).produce("f", q, 1)
 			}
 			h.run()

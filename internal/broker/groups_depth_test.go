@@ -67,7 +67,7 @@ func TestADeepBacklogOfGroupsIsNeitherIndexedNorReadWhole(t *testing.T) {
 			if c.hasStamps {
 				h.expectSmallIndex(queueQ)
 			}
-			h = startBrokerAt(t, h.now, h.disk, roamingWithLittleMemory)
+			h = startBrokerAt(t, h.Now, h.disk, roamingWithLittleMemory)
 			h.skipStoreCheck = true
 			consumer := h.connect("c", "c", "", nil)
 			consumer.consumeWith("c", queueQ, 3, "")
@@ -86,7 +86,7 @@ func TestADeepBacklogOfGroupsIsNeitherIndexedNorReadWhole(t *testing.T) {
 func TestAnExclusiveConsumerStartsWithoutReadingTheWholeBacklog(t *testing.T) {
 	const depth = 3 * maxIndexedMessages
 	h := startWithGroups(t, depth, 0, roamingWithLittleMemory)
-	h = startBrokerAt(t, h.now, h.disk, roamingWithLittleMemory)
+	h = startBrokerAt(t, h.Now, h.disk, roamingWithLittleMemory)
 	h.skipStoreCheck = true
 	consumer := h.connect("c", "c", "", nil)
 	id := message.ConsumerID{Connection: consumer.cid("c"), Session: 1, Value: 1}

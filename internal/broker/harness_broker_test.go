@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/base/loop"
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/event"
@@ -21,10 +21,9 @@ import (
 // testBroker is a broker with a manual clock and in-memory stores, which answer only when the test
 // calls run. It implements loop.Env and Storage.
 type testBroker struct {
+	looptest.Clock
 	t         *testing.T
 	b         *Broker
-	now       time.Duration
-	timers    []*timer
 	soon      []func()
 	disk      *mem.Store
 	tempStore *mem.Store // nil if the broker has none
@@ -50,20 +49,13 @@ type testBroker struct {
 	skipStoreCheck bool                // do not check the store's invariants after each batch
 }
 
-type timer struct {
-	at time.Duration
-	f  func()
-}
-
-func (t *timer) Stop() { t.f = nil }
-
-func (h *testBroker) Wall() int64 { return int64(h.now/time.Millisecond) + 1_000_000 }
+func (h *testBroker) Wall() int64 { return int64(h.Now/time.Millisecond) + 1_000_000 }
 
 func (h *testBroker) Mono() time.Duration {
 	if h.mono != nil {
 		return h.mono()
 	}
-	return h.now
+	return h.Now
 }
 
 func (h *testBroker) Look() time.Duration { return h.Mono() }
@@ -71,12 +63,6 @@ func (h *testBroker) Look() time.Duration { return h.Mono() }
 func (h *testBroker) Soon(f func()) { h.soon = append(h.soon, f) }
 
 func (h *testBroker) Rand() uint64 { h.rnd++; return h.rnd }
-
-func (h *testBroker) After(d time.Duration, f func()) loop.Timer {
-	t := &timer{h.now + d, f}
-	h.timers = append(h.timers, t)
-	return t
-}
 
 // startBroker starts a broker on disk, or on an empty store if disk is nil. change may be nil.
 func startBroker(t *testing.T, disk *mem.Store, change func(*Options)) *testBroker {
@@ -91,7 +77,7 @@ func startBrokerAt(t *testing.T, now time.Duration, disk *mem.Store,
 	if disk == nil {
 		disk = mem.New()
 	}
-	h := &testBroker{t: t, now: now, disk: disk}
+	h := &testBroker{t: t, Clock: looptest.Clock{Now: now}, disk: disk}
 	headers, err := disk.Headers()
 	if err != nil {
 		t.Fatal(err)
@@ -152,26 +138,10 @@ func (h *testBroker) runOne() bool {
 }
 
 // advance moves the clock and fires the timers that become due.
-func (h *testBroker) advance(d time.Duration) {
-	end := h.now + d
-	for {
-		next := -1
-		for i, t := range h.timers {
-			if t.f != nil && t.at <= end && (next < 0 || t.at < h.timers[next].at) {
-				next = i
-			}
-		}
-		if next < 0 {
-			break
-		}
-		t := h.timers[next]
-		h.timers = append(h.timers[:next], h.timers[next+1:]...)
-		h.now = t.at
-		t.f()
-		h.run()
-	}
-	h.now = end
-}
+func (h *testBroker) advance(d time.Duration) { h.AdvanceWith(d, h.run) }
+
+// unfiredTimers counts the timers that have not run, including those that were stopped.
+func (h *testBroker) unfiredTimers() int { return h.Pending() + h.Stopped() }
 
 // stop stops the broker cleanly while its clients stay silent.
 func (h *testBroker) stop() {

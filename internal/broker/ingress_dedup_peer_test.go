@@ -292,7 +292,7 @@ const day = 24 * time.Hour
 // restartAfter crashes the broker and starts a new one d later.
 func (h *testBroker) restartAfter(d time.Duration) *testBroker {
 	h.t.Helper()
-	return startBrokerAt(h.t, h.now+d, h.disk.CrashClone(0), nil)
+	return startBrokerAt(h.t, h.Now+d, h.disk.CrashClone(0), nil)
 }
 
 // storedDedupCount counts a destination's duplicate-detection records in the store.
@@ -384,7 +384,7 @@ func TestPeerLastSeenIsWrittenOnceADay(t *testing.T) {
 		}
 	}
 	for n := range int64(100) {
-		h.now += time.Hour
+		h.Now += time.Hour
 		h.receive(network.Peer{ID: "ID:p\n0 \"ID:q\"", Prefetch: 1000}, n, true)
 	}
 	if writes != 5 {

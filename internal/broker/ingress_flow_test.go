@@ -246,7 +246,7 @@ func TestFullStoreIsPolledWithOneTimer(t *testing.T) {
 	for range 10 {
 		h.advance(time.Second)
 	}
-	if n := len(h.timers); n > 2 { // the second is for the expiry scan
+	if n := h.unfiredTimers(); n > 2 { // the second is for the expiry scan
 		t.Errorf("%d timers are set, want at most 2", n)
 	}
 	h.space = nil

@@ -51,7 +51,7 @@ func TestDedupRecordsAreRestoredInSlices(t *testing.T) {
 		steps, perSlice := producers+records/ingress.RestoreStepRecords, ingress.RestoreSteps
 		if slow {
 			perSlice = 8 // steps between two readings of the clock
-			h.mono = func() time.Duration { h.now += ingress.RestoreTime; return h.now }
+			h.mono = func() time.Duration { h.Now += ingress.RestoreTime; return h.Now }
 		}
 		p := h.connectFailover("p", true)
 		p.submit(p.newMessage("p", queueQ, 1))

@@ -292,7 +292,7 @@ func TestExplainBreaksAgeTiesByOrder(t *testing.T) {
 	for i := range int64(5) {
 		p.produce("p", queueQ, i+1)
 	}
-	at := h.now
+	at := h.Now
 	h.mono = func() time.Duration { at++; return at }
 	if x := h.explain(queueQ); len(x.Rows) != 1 || x.Rows[0].Oldest.ID.Sequence != 1 {
 		t.Errorf("%+v", x.Rows)

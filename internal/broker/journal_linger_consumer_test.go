@@ -39,11 +39,11 @@ func startAckRace(t *testing.T) *ackRace {
 	r.advance(time.Second)
 	r.onCommit = func(b *store.Batch) {
 		r.batches++
-		r.writeEnds = r.now + raceStep
+		r.writeEnds = r.Now + raceStep
 		for _, op := range b.Ops {
 			if op.Kind == store.PutMessage {
 				r.written++
-				r.writeEnds = r.now + r.writeTime
+				r.writeEnds = r.Now + r.writeTime
 			}
 		}
 	}
@@ -52,14 +52,14 @@ func startAckRace(t *testing.T) *ackRace {
 
 // pass lets time pass in steps, and ends each write when its time is up.
 func (r *ackRace) pass(d time.Duration) {
-	for end := r.now + d; ; r.now += raceStep {
-		r.fireDueTimers()
+	for end := r.Now + d; ; r.Now += raceStep {
+		r.RunDue()
 		r.b.EndIteration()
-		for len(r.soon) > 0 || len(r.storeJobs) > 0 && r.now >= r.writeEnds {
+		for len(r.soon) > 0 || len(r.storeJobs) > 0 && r.Now >= r.writeEnds {
 			r.runOne()
 			r.b.EndIteration()
 		}
-		if r.now >= end {
+		if r.Now >= end {
 			return
 		}
 	}
@@ -77,24 +77,24 @@ func (r *ackRace) ackLast() {
 
 // await returns how long a client waits for a response.
 func (r *ackRace) await(c *testClient, command int32) time.Duration {
-	began := r.now
+	began := r.Now
 	for r.pass(0); !c.answered(command); r.pass(raceStep) {
-		if r.now-began > time.Second {
+		if r.Now-began > time.Second {
 			r.t.Fatal("the command is not answered")
 		}
 	}
-	return r.now - began
+	return r.Now - began
 }
 
 // send sends a message that the consumer acknowledges after some time, and then lets the disk come
 // to rest. It returns how long the sender has waited.
 func (r *ackRace) send(ackAfter time.Duration) time.Duration {
-	began := r.now
+	began := r.Now
 	command := r.producer.submit(r.next())
-	for r.pass(0); r.now-began < ackAfter && !r.producer.answered(command); {
+	for r.pass(0); r.Now-began < ackAfter && !r.producer.answered(command); {
 		r.pass(raceStep)
 	}
-	waited := r.now - began
+	waited := r.Now - began
 	r.pass(ackAfter - waited)
 	r.ackLast()
 	waited += r.await(r.producer, command)

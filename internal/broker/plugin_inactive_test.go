@@ -179,7 +179,7 @@ func TestExpiredPeerDoesNotPreventSweep(t *testing.T) {
 		h.receive(network.Peer{ID: "ID:p", Hopwire: true, Prefetch: 1000}, 1, true)
 		h.b.Purge(queueQ, "", func(admin.Purged, error) {})
 		h.run()
-		h.now += c.away
+		h.Now += c.away
 		h.advance(time.Minute)
 		if (h.b.dests.Find(queueQ) != nil) != c.want {
 			t.Errorf("after %v the queue exists: %t", c.away, !c.want)
@@ -207,7 +207,7 @@ func TestNoSweepTimerWithoutGCPolicy(t *testing.T) {
 			e *policy.Entry) {
 			e.GC.Inactive = inactive
 		}))
-		return len(h.timers)
+		return h.unfiredTimers()
 	}
 	if with, without := timers(true), timers(false); with != without+1 {
 		t.Errorf("%d timers with the policy, %d without", with, without)
@@ -223,8 +223,8 @@ func TestStopEndsSweep(t *testing.T) {
 	}
 	h.connect("g", "g", "", nil).consume("g", queueNamed("used")) // delays the end of the stop
 	h.advance(2 * time.Second)
-	h.now += 10 * time.Second
-	h.fireDueTimers()
+	h.Now += 10 * time.Second
+	h.RunDue()
 	left := len(h.b.dests.All()) // the first slice is done
 	h.b.Stop(func() {}, func() {})
 	h.advance(10 * time.Second)
@@ -260,7 +260,7 @@ func TestActivityBetweenSweepsKeepsDestination(t *testing.T) {
 			h.run()
 			h.advance(2500 * time.Millisecond)
 			if h.b.dests.Find(queueQ) == nil {
-				t.Fatalf("%s: the queue was removed after %v", name, h.now)
+				t.Fatalf("%s: the queue was removed after %v", name, h.Now)
 			}
 		}
 		h.advance(5 * time.Second)
@@ -493,9 +493,9 @@ func TestSweepRunsInSlices(t *testing.T) {
 	sweep := func(what string, left int) {
 		most := 0
 		withinCPUTime(t, what, 20*time.Second, func() {
-			h.now += time.Second
+			h.Now += time.Second
 			seen := len(h.events)
-			h.fireDueTimers()
+			h.RunDue()
 			for more := true; more; more = h.runOne() {
 				most, seen = max(most, len(h.events)-seen), len(h.events)
 			}
@@ -508,6 +508,6 @@ func TestSweepRunsInSlices(t *testing.T) {
 		}
 	}
 	sweep("a sweep that removes none", many)
-	h.now += 10 * time.Second
+	h.Now += 10 * time.Second
 	sweep("a sweep that removes all", 0)
 }

@@ -78,7 +78,7 @@ func (h *testBroker) newWatcher(g *testClient) *watcher {
 	w := &watcher{testClient: g}
 	g.onDeliver = func(m *message.Message) {
 		w.got = append(w.got, m)
-		w.trace = append(w.trace, fmt.Sprintf("%s@%v", m.Content, h.now.Seconds()))
+		w.trace = append(w.trace, fmt.Sprintf("%s@%v", m.Content, h.Now.Seconds()))
 	}
 	return w
 }
@@ -107,7 +107,7 @@ func (h *testBroker) wantJobs(to message.Destination, want int) {
 }
 
 func (h *testBroker) restartWith(change func(*Options)) *testBroker {
-	return startBrokerAt(h.t, h.now, h.disk.CrashClone(0), change)
+	return startBrokerAt(h.t, h.Now, h.disk.CrashClone(0), change)
 }
 
 func TestScheduledMessagesArriveWhenTheyAreDue(t *testing.T) {
@@ -204,8 +204,8 @@ func TestAJobFiresOnceWhereverTheBrokerIsKilled(t *testing.T) {
 		w, p := h.watch("w", q), h.connect("p", "p", "", nil)
 		p.mustDo(p.scheduled(q, 1, delayKey, 1000))
 		p.mustDo(p.scheduled(q, 2, periodKey, 1000, repeatKey, 2))
-		h.now = time.Second
-		h.fireDueTimers()
+		h.Now = time.Second
+		h.RunDue()
 		for range steps {
 			busy = h.runOne()
 		}

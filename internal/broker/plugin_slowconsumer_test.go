@@ -78,7 +78,7 @@ func TestSlowConsumerIsAbortedOnTime(t *testing.T) {
 			}
 		}
 		h.run()
-		began := h.now
+		began := h.Now
 		for range 40 {
 			h.advance(500 * time.Millisecond)
 			if g.findConsumer(id) == nil || g.closeRequests(id) > 0 {
@@ -89,7 +89,7 @@ func TestSlowConsumerIsAbortedOnTime(t *testing.T) {
 					HasLast: true, Count: 1, Type: message.IndividualAck})
 			}
 		}
-		took := h.now - began
+		took := h.Now - began
 		if c.abortAfter == 0 && g.closeRequests(id) > 0 ||
 			c.abortAfter > 0 && (g.closeRequests(id) != 1 || took < c.abortAfter ||
 				took > c.abortAfter+2*time.Second) {
@@ -495,7 +495,7 @@ func TestPagedOutMessagesMakeOnlyUnfilteredConsumersSlow(t *testing.T) {
 	}
 	d := h.b.dests.Find(queueQ)
 	pageOutPending(d)
-	h.now += time.Minute
+	h.Now += time.Minute
 	h.b.CloseSlow(d.Policy, func(*dest.Destination, string) {
 		if n := d.Queue.PagedOut(); n != 5 {
 			t.Errorf("bridge: %d paged out, want 5", n)

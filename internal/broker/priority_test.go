@@ -128,7 +128,7 @@ func TestExplainFindsTheOldestMessageBehindHigherPriorities(t *testing.T) {
 		g.do(m)
 		h.advance(time.Second)
 	}
-	h = startBrokerAt(t, h.now, h.disk.CrashClone(0), withPriorities)
+	h = startBrokerAt(t, h.Now, h.disk.CrashClone(0), withPriorities)
 	if rows := h.explain(queueQ).Rows; len(rows) != 1 || rows[0].Oldest.ID.Sequence != 0 ||
 		rows[0].Oldest.Age < 3*time.Second {
 		t.Errorf("the explanation is %+v", rows)

@@ -26,9 +26,9 @@ func (w *world) addDurable(priority uint8, position uint64) *Entry {
 		ID: message.MessageID{Sequence: int64(w.seq)}}
 	var e *Entry
 	if position == 0 {
-		e = w.q.Add(m, w.now)
+		e = w.q.Add(m, w.Now)
 	} else {
-		e = w.q.AddAt(position, m, w.now)
+		e = w.q.AddAt(position, m, w.Now)
 	}
 	e.Stored, w.stored[e.Seq] = true, e
 	w.q.Committed(e)

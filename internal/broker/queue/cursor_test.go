@@ -29,7 +29,7 @@ func TestHasPendingCountsOnlyEntriesThatTheCursorWouldTake(t *testing.T) {
 		"of no group":   {group, func(w *world) { w.adds(1) }, true, false, "[2]"},
 		"queue's owner": {nil, func(w *world) { w.adds(2); w.owned() }, false, false, "[]"},
 		"expired": {nil, func(w *world) {
-			w.advance(time.Second)
+			w.Advance(time.Second)
 			w.adds(1)
 			w.addAs(&message.Message{Expiration: 1})
 			w.adds(1)
@@ -39,7 +39,7 @@ func TestHasPendingCountsOnlyEntriesThatTheCursorWouldTake(t *testing.T) {
 		"others' behind":     {nil, func(w *world) { w.gap(2); w.adds(1) }, false, true, "[2]"},
 		"placed back":        {nil, func(w *world) { w.placed(t, 0) }, true, false, "[2]"},
 		"placed back, expired": {nil, func(w *world) {
-			w.advance(time.Second)
+			w.Advance(time.Second)
 			w.placed(t, 1)
 		}, false, false, "[]"},
 		"placed back, stored": {nil, func(w *world) {

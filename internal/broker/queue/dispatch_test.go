@@ -18,7 +18,7 @@ func (*pondering) Take(*Entry) bool                    { return true }
 
 func (s *pondering) DecideEntry(*Entry, time.Duration) message.Decision {
 	s.looked++
-	s.clock.now += 100 * time.Microsecond
+	s.clock.Now += 100 * time.Microsecond
 	return message.Refused(message.SelectorNoMatch)
 }
 

@@ -18,7 +18,7 @@ func TestAMessageGoesToTheNextInLineWhenTheRemoteOwnerRefusesItAfterADelay(t *te
 		if len(local.took) != 0 {
 			t.Errorf("window %d: the standby took a message that the owner may still take", window)
 		}
-		w.advance(time.Second)
+		w.Advance(time.Second)
 		w.settle()
 		if got := seqsOf(local.took); got != "[1]" {
 			t.Errorf("window %d: the standby took %s, want [1]", window, got)

@@ -44,7 +44,7 @@ func (w *groupWorld) add(texts string) {
 		case strings.HasSuffix(text, "-"):
 			m.GroupSequence = -1
 		}
-		w.h.q.Add(m, w.env.now)
+		w.h.q.Add(m, w.env.Now)
 	}
 }
 
@@ -294,17 +294,17 @@ func TestTheFirstDispatchWaitsForConsumersOrTime(t *testing.T) {
 	w.send("o")
 	w.attach("c", 1, Traits{})
 	w.expect(t, "anew", "")
-	w.env.advance(defaultStartDelay)
+	w.env.Advance(defaultStartDelay)
 	w.h.settle()
 	w.expect(t, "a second later", "c:o!")
 
 	w = newGroupWorld(func(e *policy.Entry) { e.Dispatch.TimeBeforeStart = time.Minute })
 	w.send("m")
 	w.attach("a", 1, Traits{})
-	w.env.advance(59 * time.Second)
+	w.env.Advance(59 * time.Second)
 	w.h.settle()
 	w.expect(t, "before the time", "")
-	w.env.advance(time.Second)
+	w.env.Advance(time.Second)
 	w.h.settle()
 	w.expect(t, "at the time", "a:m!")
 }

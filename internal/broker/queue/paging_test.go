@@ -64,7 +64,7 @@ func TestAnUnreadablePageBlocksOnlyTheCursorsThatNeedIt(t *testing.T) {
 		t.Error(err)
 	}
 	w.bad[5] = false
-	w.advance(time.Second)
+	w.Advance(time.Second)
 	w.settle()
 	if got := seqsOf(early.took); got != "[1 2 3 4 5 6 7 8 9]" {
 		t.Errorf("when it can be read: took %s", got)
@@ -203,7 +203,7 @@ func TestAnEntryHasOneTimedRetryPerCursor(t *testing.T) {
 	}
 	w.q.Place(entries[8])
 	w.settle()
-	w.advance(2 * time.Hour)
+	w.Advance(2 * time.Hour)
 	w.settle()
 	if n := len(late.took); n != 99 {
 		t.Errorf("%d of 99 were taken when their time came", n)
@@ -327,7 +327,7 @@ func TestEntriesThatEveryCursorRefusedAreEvicted(t *testing.T) {
 	if err := w.q.Check(); err != nil {
 		t.Error(err)
 	}
-	w.advance(2 * time.Hour)
+	w.Advance(2 * time.Hour)
 	w.settle()
 	if len(timed.took) != many-1 || w.q.Pending() != 0 {
 		t.Errorf("%d of %d were delivered when their time came, %d wait", len(timed.took), many-1,
@@ -343,13 +343,13 @@ func TestManyDueRetriesAreSpreadOverDispatches(t *testing.T) {
 		w.add(false)
 	}
 	w.settle()
-	w.advance(time.Second)
+	w.Advance(time.Second)
 	for left := 2*maxDueRetries + 7; left > 0; left -= maxDueRetries {
 		w.dispatch()
 		if len(w.q.timedRetries) != left {
 			t.Fatalf("%d are left when one turn more has looked, want %d", len(w.q.timedRetries), left)
 		}
-		w.advance(0) // the timer for the rest
+		w.Advance(0) // the timer for the rest
 	}
 	w.settle()
 	if len(s.took) != 3*maxDueRetries+7 || !slices.IsSortedFunc(s.took, func(a, b *Entry) int {

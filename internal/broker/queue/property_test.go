@@ -102,7 +102,7 @@ func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
 			},
 			"mend": func(*rapid.T) {
 				clear(w.bad)
-				w.advance(time.Second)
+				w.Advance(time.Second)
 			},
 			"waits": func(t *rapid.T) {
 				if s := w.any(t); s != nil {
@@ -110,7 +110,7 @@ func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
 				}
 			},
 			"settle":  func(*rapid.T) { w.settle() },
-			"advance": func(*rapid.T) { w.advance(700 * time.Millisecond) },
+			"advance": func(*rapid.T) { w.Advance(700 * time.Millisecond) },
 			"":        func(t *rapid.T) { w.checkRest(t) },
 		})
 	})
@@ -281,8 +281,8 @@ func (w *world) checkRest(t *rapid.T) {
 	})
 	for _, s := range w.subs {
 		for seq := range pending {
-			open := w.q.gate(s.slot, w.now).Outcome == message.Deliver && !s.slot.claimsFull()
-			if open && w.q.decide(s.slot, w.stored[seq], w.now).Outcome == message.Deliver &&
+			open := w.q.gate(s.slot, w.Now).Outcome == message.Deliver && !s.slot.claimsFull()
+			if open && w.q.decide(s.slot, w.stored[seq], w.Now).Outcome == message.Deliver &&
 				!w.waitsBefore(s.slot, main, seq) {
 				t.Fatalf("stored copy %d waits although a subscription would take it", seq)
 			}

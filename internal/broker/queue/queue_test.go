@@ -3,59 +3,19 @@ package queue
 import (
 	"fmt"
 	"slices"
-	"sort"
 	"testing"
 	"time"
 
-	"hopwire/internal/base/loop"
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector"
 )
 
 // clock is an Env whose time the test moves.
-type clock struct {
-	now    time.Duration
-	timers []*testTimer
-}
+type clock struct{ looptest.Clock }
 
-type testTimer struct {
-	at   time.Duration
-	f    func()
-	done bool
-}
-
-func (t *testTimer) Stop() { t.done = true }
-
-func (c *clock) Wall() int64         { return int64(c.now / time.Millisecond) }
-func (c *clock) Mono() time.Duration { return c.now }
-func (c *clock) Look() time.Duration { return c.now }
-func (c *clock) Soon(f func())       { f() }
-func (c *clock) Rand() uint64        { return 4 }
-
-func (c *clock) After(d time.Duration, f func()) loop.Timer {
-	t := &testTimer{at: c.now + d, f: f}
-	c.timers = append(c.timers, t)
-	return t
-}
-
-// advance moves the time and runs what is due, in order.
-func (c *clock) advance(d time.Duration) {
-	end := c.now + d
-	for {
-		sort.SliceStable(c.timers, func(i, j int) bool { return c.timers[i].at < c.timers[j].at })
-		for len(c.timers) > 0 && c.timers[0].done {
-			c.timers = c.timers[1:]
-		}
-		if len(c.timers) == 0 || c.timers[0].at > end {
-			break
-		}
-		t := c.timers[0]
-		c.timers = c.timers[1:]
-		c.now = t.at
-		t.f()
-	}
-	c.now = end
-}
+func (c *clock) Soon(f func()) { f() }
+func (c *clock) Rand() uint64  { return 4 }
 
 // testHost keeps the stored entries, and answers page reads in settle.
 type testHost struct {
@@ -216,7 +176,7 @@ func (w *world) add(stored bool) *Entry {
 func (w *world) addAs(m *message.Message) *Entry {
 	w.seq++
 	m.ID = message.MessageID{Sequence: int64(w.seq)}
-	c, stored := w.q.Add(m, w.now), m.Persistent
+	c, stored := w.q.Add(m, w.Now), m.Persistent
 	if stored {
 		c.Stored = true
 		w.stored[c.Seq] = c
@@ -284,12 +244,12 @@ func TestADelayedEntryIsDeliveredWhenTheDelayIsOver(t *testing.T) {
 	s := w.attach(&testSub{delay: 3 * time.Second, room: 9}, Traits{Network: true})
 	w.add(false)
 	w.settle()
-	w.advance(2999 * time.Millisecond)
+	w.Advance(2999 * time.Millisecond)
 	w.settle()
 	if len(s.took) != 0 {
 		t.Fatal("delivered too early")
 	}
-	w.advance(time.Millisecond)
+	w.Advance(time.Millisecond)
 	w.settle()
 	if len(s.took) != 1 {
 		t.Fatal("not delivered when the delay was over")

@@ -4,60 +4,20 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"hopwire/internal/base/loop"
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/bridge"
 	"hopwire/internal/bridge/session"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
 )
 
-// fakeClock runs timers when the test moves it.
-type fakeClock struct {
-	now    time.Duration
-	timers []*fakeTimer
-}
-
-type fakeTimer struct {
-	at   time.Duration
-	f    func()
-	dead bool
-}
-
-func (t *fakeTimer) Stop() { t.dead = true }
-
-func (c *fakeClock) After(d time.Duration, f func()) loop.Timer {
-	t := &fakeTimer{at: c.now + d, f: f}
-	c.timers = append(c.timers, t)
-	return t
-}
-
-func (c *fakeClock) Wall() int64 { return c.now.Milliseconds() }
-
-func (c *fakeClock) advance(d time.Duration) {
-	for end := c.now + d; ; {
-		c.timers = slices.DeleteFunc(c.timers, func(t *fakeTimer) bool { return t.dead })
-		if len(c.timers) == 0 {
-			c.now = end
-			return
-		}
-		t := slices.MinFunc(c.timers, func(a, b *fakeTimer) int { return int(a.at - b.at) })
-		if t.at > end {
-			c.now = end
-			return
-		}
-		c.now, t.dead = t.at, true
-		t.f()
-	}
-}
-
-func logged() (*Log, *fakeClock, func() []string) {
+func logged() (*Log, *looptest.Clock, func() []string) {
 	var buf bytes.Buffer
-	clock := &fakeClock{}
+	clock := &looptest.Clock{}
 	l := New(slog.New(slog.NewTextHandler(&buf, &slog.HandlerOptions{
 		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey {
@@ -85,7 +45,7 @@ func TestADeadPeerIsLoggedLessAndLess(t *testing.T) {
 	for range 60 * 12 { // twelve hours, a try each minute
 		l.Bridge(state(bridge.Connecting, ""))
 		l.Bridge(state(bridge.Backoff, "refused"))
-		clock.advance(time.Minute)
+		clock.Advance(time.Minute)
 	}
 	if n := len(lines()); n < 12*5 || n > 12*8 {
 		t.Errorf("%d lines in twelve hours", n)
@@ -109,14 +69,14 @@ func TestABridgeThatGoesUpOrDownIsLoggedAtOnce(t *testing.T) {
 			if got := lines(); len(got) != 1 || !strings.Contains(got[0], "state="+s.String()) {
 				t.Fatalf("%s is told as %q", s, got)
 			}
-			clock.advance(time.Second)
+			clock.Advance(time.Second)
 		}
-		clock.advance(4 * time.Minute)
+		clock.Advance(4 * time.Minute)
 		if got := lines(); len(got) != 0 {
 			t.Fatalf("in peace: %q", got)
 		}
 	}
-	clock.advance(time.Hour)
+	clock.Advance(time.Hour)
 	if got := lines(); len(got) != 0 || len(l.held) != 0 {
 		t.Errorf("in peace: %q, %d held", got, len(l.held))
 	}
@@ -127,21 +87,21 @@ func TestABridgeThatGoesUpOrDownIsLoggedAtOnce(t *testing.T) {
 func TestABridgeThatFlapsIsLoggedLessAndLess(t *testing.T) {
 	for _, cycle := range []time.Duration{2 * time.Second, 20 * time.Second, 80 * time.Second} {
 		l, clock, lines := logged()
-		began := clock.now
+		began := clock.Now
 		flaps := 0
 		var all []string
-		for clock.now-began < 24*time.Hour {
+		for clock.Now-began < 24*time.Hour {
 			l.Bridge(state(bridge.Running, ""))
-			clock.advance(cycle / 2)
+			clock.Advance(cycle / 2)
 			l.Bridge(state(bridge.Backoff, fmt.Sprint("reset ", flaps)))
-			clock.advance(cycle / 2)
+			clock.Advance(cycle / 2)
 			flaps++
 			all = append(all, lines()...)
 		}
 		if n := len(all); n < 140 || n > 170 {
 			t.Errorf("%v: %d lines of %d flaps in a day", cycle, n, flaps)
 		}
-		clock.advance(maxQuiet / 4)
+		clock.Advance(maxQuiet / 4)
 		last := lines()
 		if n := len(last); n > 1 {
 			t.Errorf("%v: it ended, and it is told %d times", cycle, n)
@@ -153,7 +113,7 @@ func TestABridgeThatFlapsIsLoggedLessAndLess(t *testing.T) {
 		if reported := countEvents(t, all); reported != 2*flaps {
 			t.Errorf("%v: %d of %d events are logged", cycle, reported, 2*flaps)
 		}
-		clock.advance(time.Hour)
+		clock.Advance(time.Hour)
 		l.Bridge(state(bridge.Running, ""))
 		if got := lines(); len(got) != 1 || len(l.held) != 1 {
 			t.Errorf("%v: after an hour in peace: %q, %d held", cycle, got, len(l.held))
@@ -181,12 +141,12 @@ func TestALineThatWasHeldBackHasTheTimeOfItsEvent(t *testing.T) {
 	l, clock, lines := logged()
 	for range 3 {
 		l.Broker(event.Event{Kind: event.DuplicateDetected})
-		clock.advance(time.Second)
+		clock.Advance(time.Second)
 	}
 	if got := lines(); len(got) != 1 || strings.Contains(got[0], " at=") {
 		t.Errorf("the first: %q", got)
 	}
-	clock.advance(time.Minute)
+	clock.Advance(time.Minute)
 	at := time.UnixMilli(2000).Format("2006-01-02T15:04:05.000Z07:00")
 	if got := lines(); len(got) != 1 || !strings.Contains(got[0], "at="+at+" sinceLastLine=1") {
 		t.Errorf("the others: %q, want the time %s", got, at)
@@ -255,7 +215,7 @@ func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 			c.tell(l, n)
 		}
 		at := lines()
-		clock.advance(quietTime)
+		clock.Advance(quietTime)
 		after := lines()
 		if len(at) > maxKeys+1 || len(after) > maxKeys+1 {
 			t.Errorf("%s: %d lines, then %d", c.name, len(at), len(after))
@@ -263,7 +223,7 @@ func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 		if reported := countEvents(t, append(at, after...)); reported != events {
 			t.Errorf("%s: %d of %d events are logged", c.name, reported, events)
 		}
-		clock.advance(quietTime)
+		clock.Advance(quietTime)
 		if got := lines(); len(got) != 0 || len(l.held) != 0 {
 			t.Errorf("%s: %d lines about nothing, %d kept", c.name, len(got), len(l.held))
 		}
@@ -281,7 +241,7 @@ func TestOperatorActionsAreNeverHeldBack(t *testing.T) {
 	if got := lines(); len(got) != 3 || got[2] != want {
 		t.Errorf("told as %q", got)
 	}
-	clock.advance(time.Hour)
+	clock.Advance(time.Hour)
 	if len(lines()) > 0 {
 		t.Error("it is told again")
 	}
@@ -303,23 +263,23 @@ func TestOneRefusedUserDoesNotHideAnother(t *testing.T) {
 		strings.Contains(got, "try 1") {
 		t.Errorf("told as %s", got)
 	}
-	clock.advance(quietTime)
+	clock.Advance(quietTime)
 	if got := strings.Join(lines(), "\n"); strings.Count(got, "try 4") != 3 ||
 		strings.Count(got, "sinceLastLine=3") != 3 {
 		t.Errorf("and later as %s", got)
 	}
-	clock.advance(quietTime)
+	clock.Advance(quietTime)
 	for n := range 5 * maxSubjects { // names without end are a sum
 		l.Broker(refusal(fmt.Sprint("user ", n), 0))
 	}
 	got := lines()
-	clock.advance(quietTime)
+	clock.Advance(quietTime)
 	late := lines()
 	if len(got) != maxSubjects+1 || len(late) != 1 ||
 		!strings.Contains(late[0], fmt.Sprintf("sinceLastLine=%d", 4*maxSubjects-2)) {
 		t.Errorf("%d lines, then %q", len(got), late)
 	}
-	clock.advance(quietTime)
+	clock.Advance(quietTime)
 	if len(l.held) != 0 || l.subjects[int(event.ConnectionRefused)] != 0 {
 		t.Errorf("kept: %d, %v", len(l.held), l.subjects)
 	}
@@ -330,7 +290,7 @@ func TestFlushWritesTheHeldLines(t *testing.T) {
 	for n := range 3 {
 		for _, of := range []string{"b", "a"} {
 			l.Broker(refusal(of, n))
-			clock.advance(time.Millisecond)
+			clock.Advance(time.Millisecond)
 		}
 	}
 	lines()
@@ -358,14 +318,14 @@ func TestABridgeThatWaitsAfterAFailureIsAWarning(t *testing.T) {
 
 func TestADelayedLineHasTheTimeOfItsEvent(t *testing.T) {
 	var buf bytes.Buffer
-	clock := &fakeClock{}
+	clock := &looptest.Clock{}
 	l := New(slog.New(slog.NewTextHandler(&buf, nil)), clock)
 	for range 2 {
-		clock.advance(time.Second)
+		clock.Advance(time.Second)
 		l.Broker(event.Event{Kind: event.SendRefused})
 	}
 	buf.Reset()
-	clock.advance(quietTime)
+	clock.Advance(quietTime)
 	want := "time=" + time.UnixMilli(2000).Format("2006-01-02T15:04:05.000Z07:00")
 	if !strings.HasPrefix(buf.String(), want) {
 		t.Errorf("%q does not begin with %s", buf.String(), want)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/bridge"
 	"hopwire/internal/bridge/session"
 	"hopwire/internal/broker/event"
@@ -13,7 +14,7 @@ import (
 )
 
 func TestIncidentsAreChangesAndNeedNoLog(t *testing.T) {
-	l := New(slog.New(slog.DiscardHandler), &fakeClock{})
+	l := New(slog.New(slog.DiscardHandler), &looptest.Clock{})
 	var got []string
 	l.OnIncident = func(x operate.Incident) {
 		got = append(got, string(x.Kind)+" "+x.Bridge+x.Destination)
@@ -40,7 +41,7 @@ func TestIncidentsAreChangesAndNeedNoLog(t *testing.T) {
 }
 
 func TestANewCauseOfAnOutageIsAddedToItsIncident(t *testing.T) {
-	l := New(slog.New(slog.DiscardHandler), &fakeClock{})
+	l := New(slog.New(slog.DiscardHandler), &looptest.Clock{})
 	var got []string
 	l.OnIncident = func(x operate.Incident) { got = append(got, x.Bridge+": "+x.Text) }
 	l.OnLaterCause = func(bridge, first, latest string) {

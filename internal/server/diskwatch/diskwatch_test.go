@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/base/loop"
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/base/progress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -18,50 +18,24 @@ const (
 
 // world is a full mesh on one simulated clock.
 type world struct {
-	loop.Env
+	looptest.Clock
 	t       *testing.T
-	now     time.Duration
-	timers  []timer
 	brokers []*broker
 }
 
-type timer struct {
-	at time.Duration
-	f  func()
-}
-
-func (w *world) Mono() time.Duration { return w.now }
-
-func (w *world) After(d time.Duration, f func()) loop.Timer {
-	i := 0
-	for i < len(w.timers) && w.timers[i].at <= w.now+d {
-		i++
-	}
-	w.timers = slices.Insert(w.timers, i, timer{w.now + d, f})
-	return nil
-}
-
-func (w *world) run(d time.Duration) {
-	end := w.now + d
-	for len(w.timers) > 0 && w.timers[0].at <= end {
-		next := w.timers[0]
-		w.timers = w.timers[1:]
-		w.now = next.at
-		next.f()
-	}
-	w.now = end
-}
+func (w *world) Soon(f func()) { w.After(0, f) }
+func (*world) Rand() uint64    { return 0 }
 
 // expect runs for a time, and compares the states of all brokers.
 func (w *world) expect(after time.Duration, want ...State) {
 	w.t.Helper()
-	w.run(after)
+	w.Advance(after)
 	var got []State
 	for _, b := range w.brokers {
 		got = append(got, b.watch.State())
 	}
 	if !slices.Equal(got, want) {
-		w.t.Fatalf("at %v the states are %v, want %v", w.now, got, want)
+		w.t.Fatalf("at %v the states are %v, want %v", w.Now, got, want)
 	}
 }
 
@@ -112,7 +86,7 @@ func newMesh(t *testing.T, leaves ...bool) (*world, []*broker) {
 	return w, w.brokers
 }
 
-func (b *broker) Disk() progress.Health           { return b.meter.Health(b.world.now) }
+func (b *broker) Disk() progress.Health           { return b.meter.Health(b.world.Now) }
 func (b *broker) TakesClients() bool              { return !b.isFull }
 func (b *broker) Peers() []*network.Channel       { return b.links }
 func (b *broker) OnChange(State, State, string)   { b.changes++ }
@@ -122,15 +96,15 @@ func (b *broker) TestDisk(done func(isGood bool)) { b.write(func() { done(true) 
 // write ends when it has taken writeTime, which may change meanwhile.
 func (b *broker) write(done func()) {
 	w := b.world
-	began := w.now
+	began := w.Now
 	work := b.meter.Begin(began, 0)
 	var look func()
 	look = func() {
-		if w.now-began < b.writeTime {
+		if w.Now-began < b.writeTime {
 			w.After(10*time.Millisecond, look)
 			return
 		}
-		b.meter.End(w.now, work, nil)
+		b.meter.End(w.Now, work, nil)
 		done()
 	}
 	w.After(time.Millisecond, look)
@@ -221,7 +195,7 @@ func TestAWriteThatEndsBeforeTheAnswerIsNoReasonToLeave(t *testing.T) {
 	b[1].writeTime = second / 2
 	b[0].writeTime = progress.DefaultLimit + second/4
 	b[0].write(func() { b[0].writeTime = 0 })
-	w.run(time.Minute)
+	w.Advance(time.Minute)
 	if len(b[1].sent) != 1 || b[0].changes > 0 {
 		t.Errorf("%d changes after the answers %q", b[0].changes, b[1].sent)
 	}

@@ -1,12 +1,10 @@
 package channels
 
 import (
-	"cmp"
-	"slices"
 	"testing"
 	"time"
 
-	"hopwire/internal/base/loop"
+	"hopwire/internal/base/loop/looptest"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/peers"
@@ -16,21 +14,12 @@ import (
 
 // testLink is a link whose time and input the test controls. It is its own loop and output.
 type testLink struct {
-	loop.Env
-	link   *Link
-	now    time.Duration
-	timers []*testTimer
+	looptest.Clock
+	link *Link
 
 	hasInput      bool
 	answersProbes bool
 }
-
-type testTimer struct {
-	at time.Duration
-	f  func()
-}
-
-func (t *testTimer) Stop() { t.f = func() {} }
 
 func newTestLink() *testLink {
 	x := &testLink{}
@@ -42,18 +31,10 @@ func newTestLink() *testLink {
 	return x
 }
 
-func (x *testLink) Wall() int64          { return x.now.Milliseconds() }
-func (x *testLink) Mono() time.Duration  { return x.now }
 func (x *testLink) Soon(f func())        { x.After(0, f) }
+func (*testLink) Rand() uint64           { return 0 }
 func (x *testLink) Send(message.Command) { x.hasInput = x.hasInput || x.answersProbes }
 func (*testLink) Room() bool             { return true }
-
-func (x *testLink) After(d time.Duration, f func()) loop.Timer {
-	t := &testTimer{at: x.now + d, f: f}
-	x.timers = append(x.timers, t)
-	slices.SortStableFunc(x.timers, func(a, b *testTimer) int { return cmp.Compare(a.at, b.at) })
-	return t
-}
 
 func (x *testLink) WatchInput() func() bool {
 	return func() bool {
@@ -73,16 +54,13 @@ func (x *testLink) every(period time.Duration, f func()) {
 // wantWait asks a question that is never answered, and checks when the link gives up.
 func (x *testLink) wantWait(t *testing.T, want time.Duration) {
 	t.Helper()
-	began := x.now
+	began := x.Now
 	isOver := false
 	x.link.AwaitForOthers("a test", func() { isOver = true })
 	for !isOver {
-		next := x.timers[0]
-		x.timers = x.timers[1:]
-		x.now = max(x.now, next.at)
-		next.f()
+		x.Step()
 	}
-	if took := x.now - began; took != want {
+	if took := x.Now - began; took != want {
 		t.Errorf("the question has waited for %v, want %v", took, want)
 	}
 }
@@ -136,7 +114,7 @@ func TestAPeerThatIsNotTrustedDelaysOtherUsersOnlyBriefly(t *testing.T) {
 func TestABrokersOwnPauseIsNotItsPeersSilence(t *testing.T) {
 	const pause = 10 * time.Second
 	x := newTestLink()
-	x.After(checkPeriod, func() { x.now += pause })
+	x.After(checkPeriod, func() { x.Now += pause })
 	x.wantWait(t, pause+MaxSilence)
 }
 
