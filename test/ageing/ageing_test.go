@@ -33,8 +33,12 @@ var (
 
 var topologies = []struct {
 	name  string
-	start func(*testing.T, broker.Kind) *site
-}{{"one", startOne}, {"mesh", startMesh}, {"group", startGroup}}
+	start func(*testing.T) *site
+}{
+	{"one", func(t *testing.T) *site { return startOne(t, broker.Hopwire) }},
+	{"mesh", startMesh},
+	{"group", startGroup},
+}
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1000) // the clients' heap is small, and they share the CPU with the brokers
@@ -97,7 +101,7 @@ func TestBrokersDoNotAge(t *testing.T) {
 	z.shrink *= *shrinkFlag
 	for _, topology := range topologies {
 		t.Run(topology.name, func(t *testing.T) {
-			s := topology.start(t, broker.Hopwire)
+			s := topology.start(t)
 			profiles := age(t, s, z)
 			for _, n := range s.brokers {
 				for _, v := range judge(n.samples, z) {
@@ -121,10 +125,13 @@ func TestTheAgeingLoadLosesNoMessage(t *testing.T) {
 	need.Linux(t)
 	for _, topology := range topologies {
 		t.Run(topology.name, func(t *testing.T) {
-			s := topology.start(t, broker.Hopwire)
+			s := topology.start(t)
 			age(t, s, tiny)
 			if x := s.brokers[0].samples[0]; x[otherHeap] == 0 || x[storeBuffers] == 0 {
 				t.Errorf("sample = %v, want a heap with the store's buffers and more", x)
+			}
+			if x := s.brokers[0].samples[0]; topology.name == "mesh" && x[storedSubscribers] == 0 {
+				t.Errorf("sample = %v, want the records of the subscriber that stays", x)
 			}
 		})
 	}

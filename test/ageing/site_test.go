@@ -93,7 +93,7 @@ func startOne(t *testing.T, k broker.Kind) *site {
 
 // startMesh starts a triangle with roamingClients. Only c is killed, and only its links are cut,
 // so that a link lasts for the whole run too.
-func startMesh(t *testing.T, k broker.Kind) *site {
+func startMesh(t *testing.T) *site {
 	s := &site{t: t}
 	var links []*proxy.Proxy
 	for _, name := range []string{"a", "b", "c"} {
@@ -111,7 +111,7 @@ func startMesh(t *testing.T, k broker.Kind) *site {
 			o.Connectors = append(o.Connectors, broker.Connector{Name: "to-" + peer.label,
 				URI: "static:(" + url + ")?useExponentialBackOff=false", Attributes: `duplex="true"`})
 		}
-		s.add(k, name, name != "c", o).AwaitGreeting()
+		s.add(broker.Hopwire, name, name != "c", o).AwaitGreeting()
 	}
 	s.whole = func() {
 		for _, n := range s.brokers {
@@ -145,35 +145,30 @@ func startMesh(t *testing.T, k broker.Kind) *site {
 }
 
 // startGroup starts a replicated store of three members, of which the first is never killed.
-func startGroup(t *testing.T, k broker.Kind) *site {
+func startGroup(t *testing.T) *site {
 	s := &site{t: t, isGroup: true}
-	var binds, members []string
-	var links []*proxy.Proxy
-	for range 3 {
-		bind := fmt.Sprint("127.0.0.1:", broker.FreePort(t))
-		link := proxy.Start(t, bind)
-		links = append(links, link)
-		binds = append(binds, "tcp://"+bind)
-		members = append(members, link.URL())
-	}
+	o := options("group")
+	g := membership.Start(t, membership.Options{Proxies: true, Broker: o})
 	for i, label := range []string{"a", "b", "c"} {
-		o := options("group")
-		o.Member = &broker.Member{Bind: binds[i], Advertise: members[i], Members: members,
-			Token: "the-token-of-the-group"}
-		s.add(k, label, i == 0, o)
+		s.brokers = append(s.brokers,
+			&node{Broker: g.Members[i], label: label, survives: i == 0, options: o})
 	}
-	s.whole = func() { s.promote(s.brokers[0]) }
+	promote := func(n *node) {
+		g.Promote(n.Broker)
+		n.AwaitGreeting()
+	}
+	s.whole = func() { promote(s.brokers[0]) }
 	s.fault = func(l *load, round int, progress float64) {
 		slave := s.brokers[1+round%2]
 		switch {
 		case hasFailover(progress):
-			s.promote(slave)
+			promote(slave)
 			fallthrough
 		case round%3 == 0:
 			slave.Kill9()
 			slave.Launch()
 		case round%3 == 1:
-			for _, link := range links {
+			for _, link := range g.Inbound {
 				link.Break()
 			}
 		default:
@@ -188,22 +183,4 @@ func startGroup(t *testing.T, k broker.Kind) *site {
 // but at the end the master has served twice as long as at half time.
 func hasFailover(progress float64) bool {
 	return (0.2 <= progress && progress < 0.3) || (0.5 <= progress && progress < 0.6)
-}
-
-// promote waits until a group is whole, and makes a member its master.
-func (s *site) promote(n *node) {
-	ctx := s.t.Context()
-	wait.For(s.t, wait.Timeout, "a whole group under "+n.label, func() (string, bool) {
-		for _, m := range s.brokers {
-			if saw, whole := membership.SeesWhole(ctx, m.Broker, len(s.brokers)); !whole {
-				return saw, false
-			}
-		}
-		if g, err := membership.View(ctx, n.Broker); err == nil && g.Master == n.Member() {
-			return "", true
-		}
-		out, err := n.Members("transfer", n.Member())
-		return fmt.Sprint(out, err), false
-	})
-	n.AwaitGreeting()
 }

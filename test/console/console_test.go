@@ -19,7 +19,6 @@ import (
 	"hopwire/test/kit/certs"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
-	"hopwire/test/kit/wait"
 )
 
 // markup is used as a name, a header and a body. It would load an image if it became HTML.
@@ -79,37 +78,20 @@ func startNetwork(t *testing.T) *network {
 // The master has a queue without a consumer, and half as many connections as it admits.
 func startGroup(t *testing.T, serve func() (address string, flags []string),
 ) (ofMaster, ofSlave string) {
-	var addresses []string
-	for range 3 {
-		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
-	}
-	consoles := map[*broker.Broker]string{}
-	var members []*broker.Broker
-	for _, address := range addresses {
-		o := broker.Options{Name: "trio", Transport: "maximumConnections=4", Member: &broker.Member{
-			Bind: address, Advertise: address, Members: addresses, Token: "the-token-of-the-group"}}
-		var console string
-		console, o.Flags = serve()
-		b := broker.New(t, broker.Hopwire, o)
-		b.Launch()
-		consoles[b] = console
-		members = append(members, b)
-	}
-	var master int
-	wait.For(t, wait.Timeout, "a master that sees all members", func() (string, bool) {
-		master = slices.IndexFunc(members, func(b *broker.Broker) bool {
-			group, err := membership.View(t.Context(), b)
-			return err == nil && group.Role == "master"
-		})
-		if master < 0 {
-			return "no master", false
-		}
-		return membership.SeesWhole(t.Context(), members[master], len(members))
-	})
+	var consoles []string
+	g := membership.Start(t, membership.Options{
+		Broker: broker.Options{Name: "trio", Transport: "maximumConnections=4"},
+		Adapt: func(_ int, o *broker.Options) {
+			console, flags := serve()
+			consoles = append(consoles, console)
+			o.Flags = flags
+		}})
+	members := g.Members
+	master := slices.Index(members, g.Master())
 	members[(master+1)%len(members)].Kill9()
 	connect(t, members[master], "shop").send("parcels", numbered(t, 12)...)
 	connect(t, members[master], "desk").send("returns", numbered(t, 2)...)
-	return consoles[members[master]], consoles[members[(master+2)%len(members)]]
+	return consoles[master], consoles[(master+2)%len(members)]
 }
 
 // behindPrefix starts a reverse proxy, and returns the URL at which it has the console.

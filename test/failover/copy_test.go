@@ -63,7 +63,7 @@ func (s *site) prepare(xa *jms.Session, queue string) (branch string) {
 func TestEverythingStoredSurvivesOnMembersThatWereRebuiltOverTLS(t *testing.T) {
 	t.Parallel()
 	driver, ca := jms.Start(t, jms.V5), certs.NewCA(t, "members")
-	s := newGroup(t, 3, "ssl://", broker.Options{Protocols: []string{"mqtt"},
+	s := newGroup(t, 3, "ssl", broker.Options{Protocols: []string{"mqtt"},
 		Attributes: `schedulerSupport="true"`,
 		Elements:   certs.SSLContext(t, ca.Issue("CN=member", certs.Loopback), ca)})
 	dial := func(o jms.ConnectOptions) *jms.Conn {

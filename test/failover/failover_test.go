@@ -12,6 +12,7 @@ import (
 
 	"hopwire/internal/cli/verify/ledger"
 	"hopwire/test/interop/broker"
+	"hopwire/test/interop/membership"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/postgres"
 	"hopwire/test/kit/proxy"
@@ -184,7 +185,7 @@ func (s *site) play(chosen []fault, rounds int, flows []*flow) {
 	}
 	s.finish(flows)
 	for _, h := range s.hubs {
-		if h.LogHas(postgres.Password) || h.LogHas(token) || h.LogHas("panic") {
+		if h.LogHas(postgres.Password) || h.LogHas(membership.Token) || h.LogHas("panic") {
 			s.t.Error("a hub has logged a secret, or a panic")
 		}
 	}

@@ -19,24 +19,14 @@ import (
 	"hopwire/test/kit/proxy"
 )
 
-const token = "the-token-of-the-group"
-
 // newGroup starts the members of a replicated store, and waits until it is whole.
 func newGroup(t *testing.T, size int, scheme string, o broker.Options) *site {
 	s := &site{t: t, tick: 4 * tick, progress: 2 * burst} // each write costs all members CPU
-	var binds, members []string
-	for range size {
-		bind := fmt.Sprint("127.0.0.1:", broker.FreePort(t))
-		h := &hub{inbound: proxy.Start(t, bind)}
-		s.hubs = append(s.hubs, h)
-		binds, members = append(binds, scheme+bind), append(members, scheme+h.address())
-	}
 	o.Name = "hub"
 	o.Policy += browseAllPolicy
-	for i, h := range s.hubs {
-		o.Member = &broker.Member{Bind: binds[i], Advertise: members[i], Members: members, Token: token}
-		h.Broker = broker.New(t, broker.Hopwire, o)
-		h.front = proxy.Start(t, h.Addr())
+	g := membership.New(t, membership.Options{Size: size, Scheme: scheme, Proxies: true, Broker: o})
+	for i, b := range g.Members {
+		s.hubs = append(s.hubs, &hub{Broker: b, inbound: g.Inbound[i], front: proxy.Start(t, b.Addr())})
 	}
 	s.whole()
 	return s
@@ -162,7 +152,7 @@ func testGroups(t *testing.T) {
 			if size > 3 {
 				need.Soak(t)
 			}
-			s := newGroup(t, size, "tcp://", broker.Options{})
+			s := newGroup(t, size, "tcp", broker.Options{})
 			s.sendBytes(stockQueue, noise(0, stockBytes))()
 			flows := append(s.clients("java", s.produceInJava, s.consumeInJava),
 				s.transactions("go", s.produce, s.transact))
@@ -185,7 +175,7 @@ func testGroups(t *testing.T) {
 func TestTheLedgerNoticesAGroupThatHasForgotten(t *testing.T) {
 	need.Soak(t)
 	t.Parallel()
-	s := newGroup(t, 3, "tcp://", broker.Options{})
+	s := newGroup(t, 3, "tcp", broker.Options{})
 	kept, consumed := newFlow("kept"), newFlow("consumed")
 	kept.kept = true
 	s.produce(kept, s.url())

@@ -64,7 +64,7 @@ func testResends(t *testing.T) {
 		rounds = cmp.Or(*roundsFlag, need.Shorten(100, len(chosen)))
 	}
 
-	s := newGroup(t, 3, "tcp://", broker.Options{Policy: windowPolicy,
+	s := newGroup(t, 3, "tcp", broker.Options{Policy: windowPolicy,
 		Protocols: []string{stomp.listener, amqp.listener}})
 	var flows []*flow
 	for _, r := range resenders {

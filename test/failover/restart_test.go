@@ -18,7 +18,7 @@ func TestAChangeOfMasterIsNoDeliveryAndEndsNoPause(t *testing.T) {
 	t.Run("replicated", func(t *testing.T) {
 		need.NoRepeat(t)
 		t.Parallel()
-		s := newGroup(t, 3, "tcp://", broker.Options{})
+		s := newGroup(t, 3, "tcp", broker.Options{})
 		handOver := func() { s.promote(s.others(s.whole())[0]) }
 		s.consumeAcross(handOver, handOver, s.replaceMaster((*broker.Broker).Kill9),
 			s.replaceMaster((*broker.Broker).Stop))

@@ -69,7 +69,7 @@ func TestExplainAnswersWhileTheDiskHangs(t *testing.T) {
 
 func TestAMasterWithASlowDiskHandsOverAndIsNamed(t *testing.T) {
 	need.Soak(t)
-	s := newGroup(t, 3, "tcp://", broker.Options{})
+	s := newGroup(t, 3, "tcp", broker.Options{})
 	f := newFlow("kept")
 	f.kept = true
 	s.produce(f, s.url())
@@ -156,7 +156,7 @@ func TestTheLargestMessageCausesNoElectionAmongMembersShortOfCPU(t *testing.T) {
 }
 
 func testLargeSend(t *testing.T, connect largeSender) {
-	s := newGroup(t, 3, "tcp://", broker.Options{Protocols: []string{"stomp", "mqtt", "amqp"}})
+	s := newGroup(t, 3, "tcp", broker.Options{Protocols: []string{"stomp", "mqtt", "amqp"}})
 	master := s.master()
 	before := must.Get(membership.View(t.Context(), master.Broker))(t)
 	send := connect(t, s, master)

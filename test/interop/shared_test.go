@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
+	"hopwire/test/interop/membership"
 	"hopwire/test/kit/child"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -250,18 +251,8 @@ func TestQpidJMSKeepsItsSharedSubscriptionThroughTheFailoverOfAReplicatedStore(t
 	need.Soak(t)
 	t.Parallel()
 	m := startQpidMembers(t)
-	var addresses []string
-	for range 3 {
-		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
-	}
-	var group []*broker.Broker
-	for _, address := range addresses {
-		b := broker.New(t, broker.Hopwire, broker.Options{Protocols: []string{amqpNative},
-			Member: &broker.Member{Bind: address, Advertise: address, Members: addresses,
-				Token: "the token of this test's group"}})
-		b.Launch()
-		group = append(group, b)
-	}
+	o := broker.Options{Protocols: []string{amqpNative}}
+	group := membership.Start(t, membership.Options{Broker: o}).Members
 	url := qpidURL("", group...)
 	m.want("", "durable", "d1", url, "billing", onlyRed)
 	m.want("", "durable", "d2", url, "billing", onlyRed)

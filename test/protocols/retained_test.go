@@ -10,6 +10,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/interop/membership"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
@@ -154,19 +155,7 @@ func TestOnlyTheWillsOfDevicesThatStayAwayArePublishedAfterARestart(t *testing.T
 func TestTheNextMasterPublishesTheWills(t *testing.T) {
 	t.Parallel()
 	need.Slow(t)
-	var addresses []string
-	for range 3 {
-		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
-	}
-	var members []*broker.Broker
-	for _, address := range addresses {
-		o := mqttBroker("group")
-		o.Member = &broker.Member{Bind: address, Advertise: address, Members: addresses,
-			Token: "the-token-of-the-group"}
-		b := broker.New(t, broker.Hopwire, o)
-		b.Launch()
-		members = append(members, b)
-	}
+	members := membership.Start(t, membership.Options{Broker: mqttBroker("group")}).Members
 	master := func() (found *broker.Broker) {
 		wait.For(t, wait.Timeout, "a master", func() (string, bool) {
 			for _, b := range members {

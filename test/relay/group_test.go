@@ -33,6 +33,7 @@ type member struct {
 
 // group is three members, of which the first is the master at the start.
 type group struct {
+	*membership.Group
 	t       *testing.T
 	members []*member
 }
@@ -42,21 +43,19 @@ type group struct {
 func startGroup(t *testing.T, scheme, attributes string, adapt func(i int, o *broker.Options),
 ) (g *group, master, slave *member) {
 	g = &group{t: t}
-	var addresses []string
-	for range 3 {
-		addresses = append(addresses, fmt.Sprint(scheme, "://127.0.0.1:", broker.FreePort(t)))
-	}
-	for i, address := range addresses {
-		m := &member{t: t, http: fmt.Sprint("127.0.0.1:", broker.FreePort(t))}
-		o := broker.Options{Protocols: []string{"stomp"}, Flags: []string{"--http", m.http},
-			Member: &broker.Member{Bind: address, Advertise: address, Members: addresses,
-				Token: "the-token-of-the-group", Attributes: `relayClients="true" ` + attributes}}
-		if adapt != nil {
-			adapt(i, &o)
-		}
-		m.Broker = broker.New(t, broker.Hopwire, o)
-		m.Launch()
-		g.members = append(g.members, m)
+	g.Group = membership.Start(t, membership.Options{Scheme: scheme,
+		Attributes: `relayClients="true" ` + attributes,
+		Adapt: func(i int, o *broker.Options) {
+			m := &member{t: t, http: fmt.Sprint("127.0.0.1:", broker.FreePort(t))}
+			g.members = append(g.members, m)
+			o.Protocols = []string{"stomp"}
+			o.Flags = []string{"--http", m.http}
+			if adapt != nil {
+				adapt(i, o)
+			}
+		}})
+	for i, m := range g.members {
+		m.Broker = g.Members[i]
 	}
 	g.promote(g.members[0])
 	return g, g.members[0], g.members[1]
@@ -80,15 +79,12 @@ func (g *group) master() *member {
 	return g.members[at]
 }
 
+// promote makes a member the master, and waits until all members take clients.
 func (g *group) promote(m *member) {
 	g.t.Helper()
 	wait.For(g.t, wait.Timeout, "led by "+m.Member(), func() (string, bool) {
-		master := g.master()
-		if master == m {
-			return "", true
-		}
-		out, err := master.Members("transfer", m.Member())
-		return fmt.Sprint(out, err), false
+		g.Promote(m.Broker)
+		return "another member has taken over", g.master() == m
 	})
 }
 

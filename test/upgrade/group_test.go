@@ -24,71 +24,42 @@ import (
 
 // group is three members of a replicated store.
 type group struct {
+	*membership.Group
 	t        *testing.T
-	members  []*broker.Broker
 	versions map[string]string // that the members must report, by their addresses
 }
 
 func startGroup(t *testing.T, r release) *group {
 	g := &group{t: t, versions: map[string]string{}}
-	var addresses []string
-	for range 3 {
-		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
-	}
-	for _, address := range addresses {
-		b := broker.New(t, broker.Hopwire, broker.Options{
-			Member: &broker.Member{Bind: address, Advertise: address, Members: addresses,
-				Token: "the-token-of-the-group"},
-			Policy: `<policyEntry queue="&gt;" maxBrowsePageSize="0"/>`,
-		})
+	g.Group = membership.New(t, membership.Options{
+		Broker: broker.Options{Policy: `<policyEntry queue="&gt;" maxBrowsePageSize="0"/>`}})
+	for _, b := range g.Members {
 		r.install(t, b)
 		b.Launch()
-		g.members = append(g.members, b)
 		g.versions[b.Member()] = r.version
 	}
 	return g
 }
 
-func (g *group) url() string {
-	var urls []string
-	for _, b := range g.members {
-		urls = append(urls, b.URL())
-	}
-	return "failover:(" + strings.Join(urls, ",") + ")?maxReconnectDelay=200"
-}
-
 // master waits until the group is whole and has the expected versions, and returns its master.
 func (g *group) master() (master *broker.Broker) {
 	g.t.Helper()
-	wait.For(g.t, wait.Timeout, "a whole group", func() (string, bool) {
-		for _, b := range g.members {
-			if saw, whole := membership.SeesWhole(g.t.Context(), b, len(g.members)); !whole {
-				return saw, false
-			}
-		}
-		for _, master = range g.members {
-			view, err := membership.View(g.t.Context(), master)
-			if err == nil && view.Master == master.Member() {
-				otherVersion := func(m manage.Member) bool { return m.Version != g.versions[m.Address] }
-				return fmt.Sprintf("%+v", view), !slices.ContainsFunc(view.Members, otherVersion)
-			}
-		}
-		return "no member is the master", false
+	wait.For(g.t, wait.Timeout, "the expected versions", func() (string, bool) {
+		master = g.Master()
+		view, err := membership.View(g.t.Context(), master)
+		otherVersion := func(m manage.Member) bool { return m.Version != g.versions[m.Address] }
+		isMaster := err == nil && view.Master == master.Member()
+		return fmt.Sprintf("%+v %v", view, err),
+			isMaster && !slices.ContainsFunc(view.Members, otherVersion)
 	})
 	return master
 }
 
-// promote makes a member the master.
+// promote makes a member the master, which must then see the expected versions.
 func (g *group) promote(b *broker.Broker) {
 	g.t.Helper()
-	wait.For(g.t, wait.Timeout, "led by "+b.Member(), func() (string, bool) {
-		master := g.master()
-		if master == b {
-			return "", true
-		}
-		out, err := master.Members("transfer", b.Member())
-		return fmt.Sprint(out, err), false
-	})
+	g.Promote(b)
+	g.master()
 }
 
 func (g *group) upgrade(b *broker.Broker) {
@@ -142,22 +113,22 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 			need.NotApplicable(t, "the release has no replicated store")
 		}
 		g := startGroup(t, r)
-		g.promote(g.members[2])
+		g.promote(g.Members[2])
 		kept := &stream{name: "kept"} // is read only at the end
-		stopKept := kept.load(t, g.url())
+		stopKept := kept.load(t, g.URL())
 		consumed := &stream{name: "consumed"}
-		stopConsumed := consumed.load(t, g.url())
-		consumed.receive(t, g.url(), client.Queue(consumed.name))
+		stopConsumed := consumed.load(t, g.URL())
+		consumed.receive(t, g.URL(), client.Queue(consumed.name))
 
 		for _, step := range []func(){
-			func() { g.upgrade(g.members[0]) },
-			func() { g.askOldMaster(g.members[0], r) },
+			func() { g.upgrade(g.Members[0]) },
+			func() { g.askOldMaster(g.Members[0], r) },
 			// A master can change at any time, so old members must be able to follow a new one,
 			// and to take over what it has written.
-			func() { g.promote(g.members[0]) },
+			func() { g.promote(g.Members[0]) },
 			g.passLargeMessage,
-			func() { g.upgrade(g.members[1]) },
-			func() { g.upgrade(g.members[2]) },
+			func() { g.upgrade(g.Members[1]) },
+			func() { g.upgrade(g.Members[2]) },
 		} {
 			kept.advance(t)
 			consumed.advance(t)
@@ -180,11 +151,11 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 // last member.
 func (g *group) passLargeMessage() {
 	t, body := g.t, strings.Repeat("0123456", 1<<20)
-	session, _ := connect(t, g.url())
+	session, _ := connect(t, g.URL())
 	producer, err := session.Producer(deadline(t), client.Queue("large"))
 	must.OK(t, err)
 	must.OK(t, producer.Send(deadline(t), client.NewText(body)))
-	g.promote(g.members[2])
+	g.promote(g.Members[2])
 	wait.For(t, wait.Timeout, "holding the large message", func() (string, bool) {
 		bodies, err := browse(deadline(t), g.master().URL(), "large")
 		return fmt.Sprint(len(bodies), err), slices.Equal(bodies, []string{body})
@@ -239,7 +210,7 @@ func (g *group) askOldMaster(slave *broker.Broker, r release) {
 		want = "queue://kept" // it has no consumer
 	}
 	wait.For(g.t, wait.Timeout, "an explanation with "+want, func() (string, bool) {
-		g.promote(g.members[2])
+		g.promote(g.Members[2])
 		out, err := broker.Command(g.t, "explain", "--data-dir", slave.Dir()).CombinedOutput()
 		text := strings.Join(strings.Fields(string(out)), " ")
 		return text, err == nil && strings.Contains(text, want)

@@ -30,7 +30,7 @@ func TestASlaveRefusesClientsWhileAReleasedMasterCannotTakeThem(t *testing.T) {
 			need.NotApplicable(t, "the release has no replicated store")
 		}
 		g := startGroup(t, r)
-		slave, upgraded, old := g.members[0], g.members[1], g.members[2]
+		slave, upgraded, old := g.Members[0], g.Members[1], g.Members[2]
 		g.promote(old)
 		g.upgradeToRelay(slave)
 		g.upgradeToRelay(upgraded)

@@ -55,11 +55,19 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-func (s *site) add(o broker.Options, inbound *proxy.Proxy) {
+// forVerify adds what the applications need to a broker's options.
+func forVerify(o broker.Options) broker.Options {
 	o.Persistent = true
 	o.Attributes += " " + withScheduler
 	o.Policy = withWindow
-	b := broker.New(s.t, broker.Hopwire, o)
+	return o
+}
+
+func (s *site) add(o broker.Options, inbound *proxy.Proxy) {
+	s.addBroker(broker.New(s.t, broker.Hopwire, forVerify(o)), inbound)
+}
+
+func (s *site) addBroker(b *broker.Broker, inbound *proxy.Proxy) {
 	n := &node{Broker: b, front: proxy.Start(s.t, b.Addr()), inbound: inbound}
 	s.nodes = append(s.nodes, n)
 	s.options.URLs = append(s.options.URLs, n.front.URL())
@@ -88,15 +96,10 @@ func triangle(t *testing.T, attributes string) *site {
 func group(t *testing.T) *site {
 	s := newSite(t)
 	s.isGroup = true
-	ports, links := reserve(t, 3)
-	var members []string
-	for _, link := range links {
-		members = append(members, link.URL())
-	}
-	for i, link := range links {
-		s.add(broker.Options{Name: "group", Transport: "wireFormat.offeredInactivityDuration=2000",
-			Member: &broker.Member{Bind: fmt.Sprint("tcp://127.0.0.1:", ports[i]), Advertise: link.URL(),
-				Members: members, Token: "the-token-of-the-group"}}, link)
+	o := broker.Options{Name: "group", Transport: "wireFormat.offeredInactivityDuration=2000"}
+	g := membership.New(t, membership.Options{Proxies: true, Broker: forVerify(o)})
+	for i, b := range g.Members {
+		s.addBroker(b, g.Inbound[i])
 	}
 	return s
 }

@@ -1,5 +1,6 @@
-// Package membership asks the brokers of a test about their replicated store. Package
-// broker cannot: the control socket's client imports package client, whose tests import broker.
+// Package membership starts replicated groups for tests, and asks their members about them.
+// Package broker cannot ask: the control socket's client imports package client, whose tests import
+// broker.
 package membership
 
 import (
