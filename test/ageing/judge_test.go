@@ -57,9 +57,11 @@ var (
 	disk = &quantity{name: "disk", unit: megabytes, fills: true, noise: writeBuffer}
 	// The store leaves up to a write buffer of garbage in its tables.
 	diskData = &quantity{name: "disk without logs", unit: megabytes, fills: true, noise: writeBuffer}
-	// storedState is what the store has apart from the next two, so it shows a small leak on disk.
-	// A sample may include subscribers that have just moved, which a broker is about to forget.
+	// storedState is what the store has apart from the next three, so it shows a small leak on disk.
 	storedState = &quantity{name: "stored state", unit: kilobytes}
+	// A sample may include subscribers that have just moved, which a broker is about to forget. So
+	// the lowest sample of their records counts.
+	storedSubscribers = &quantity{name: "stored subscribers", unit: kilobytes}
 	// The bounds are those of the manual, for the destinations of this load.
 	storedDuplicates = &quantity{name: "stored duplicate-detection records", unit: count,
 		bound: 500_000, neverFull: true}
@@ -76,6 +78,11 @@ var (
 	restart = &quantity{name: "restart", unit: milliseconds, fills: true, noise: 0.25}
 	// The starts after that have nothing to replay, so they show a small growth.
 	restartCPU = &quantity{name: "CPU of a second restart", unit: multiple, fills: true}
+	// Those starts get a new broker's history, because the broker's own history fills for a day. With
+	// its own history, a start may need more at the end, but only in proportion to the file's size.
+	restartWithHistory = &quantity{name: "CPU of a second restart with the history", unit: multiple,
+		fills: true}
+	historyFile = &quantity{name: "history's file", unit: kilobytes, bound: 60e6, neverFull: true}
 )
 
 var storeBuffers = &quantity{name: "store's buffers", unit: megabytes,
@@ -95,8 +102,8 @@ var tables = []*quantity{
 }
 
 var quantities = slices.Concat([]*quantity{liveHeap, otherHeap}, tables, []*quantity{disk, diskData,
-	storedState, storedDuplicates, storedProducers, openFiles, otherFiles,
-	goroutines, destinations, subscriptions, restart, restartCPU})
+	storedState, storedSubscribers, storedDuplicates, storedProducers, openFiles, otherFiles,
+	goroutines, destinations, subscriptions, restart, restartCPU, restartWithHistory, historyFile})
 
 // sample has the figures of one rest.
 type sample map[*quantity]float64
@@ -157,20 +164,31 @@ func judge(samples []sample, z size) (all []verdict) {
 				v.inTables += max(0, table.typical(second)-table.typical(first))
 			}
 		}
+		if q == restartWithHistory {
+			v.inTables = growthOfReadingHistory(first, second)
+		}
 		all = append(all, v)
 	}
 	return all
 }
 
-// typical returns the median of some samples. For storedState it returns the lowest, which a leak
-// raises too.
+// growthOfReadingHistory returns how much more CPU a start needs at the end, if each byte of the
+// history costs as much as at half time.
+func growthOfReadingHistory(first, second []sample) float64 {
+	reading := max(0, restartWithHistory.typical(first)-restartCPU.typical(first))
+	before := historyFile.typical(first)
+	return reading * max(0, historyFile.typical(second)-before) / max(1, before)
+}
+
+// typical returns the median of some samples. For storedSubscribers it returns the lowest, which a
+// leak raises too.
 func (q *quantity) typical(samples []sample) float64 {
 	var values []float64
 	for _, x := range samples {
 		values = append(values, x[q])
 	}
 	slices.Sort(values)
-	if q == storedState {
+	if q == storedSubscribers {
 		return values[0]
 	}
 	return values[len(values)/2]
@@ -190,8 +208,11 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 		{"more than a fifth", otherFiles, full, []float64{30, 30, 30, 37, 37, 37}, true},
 		{"one high sample at the end", otherFiles, full, []float64{30, 30, 30, 30, 30, 90}, false},
 		{"one high sample at half time", otherFiles, full, []float64{30, 30, 90, 60, 60, 60}, true},
-		{"state that is not yet forgotten", storedState, full, []float64{25, 25, 38, 26, 38, 42}, false},
-		{"state that stays", storedState, full, []float64{25, 25, 38, 31, 38, 42}, true},
+		{"subscribers that move", storedSubscribers, full, []float64{25, 25, 38, 26, 38, 42}, false},
+		{"subscribers that stay", storedSubscribers, full, []float64{25, 25, 38, 31, 38, 42}, true},
+		{"other state with one low sample", storedState, full, []float64{25, 25, 38, 26, 38, 42}, true},
+		{"a history within its bound", historyFile, full, []float64{0, 0, 0, mb, mb, mb}, false},
+		{"a history above its bound", historyFile, short, []float64{0, 0, 0, 7e7, 7e7, 7e7}, true},
 		{"from nothing", subscriptions, full, []float64{0, 0, 0, 1, 1, 1}, true},
 		{"within the noise", restart, full, []float64{0.1, 0.1, 0.1, 0.3, 0.3, 0.3}, false},
 		{"beyond the noise", restart, full, []float64{0.1, 0.1, 0.1, 0.4, 0.4, 0.4}, true},
@@ -208,6 +229,27 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 		}
 		if v := judge(samples, c.z)[0]; v.hasAged() != c.hasAged {
 			t.Errorf("%s: hasAged = %v, want %v; %v", c.name, v.hasAged(), c.hasAged, v)
+		}
+	}
+}
+
+func TestOnlyTheSizeOfTheHistoryExcusesASlowerStart(t *testing.T) {
+	half := sample{restartCPU: 1, restartWithHistory: 1.5, historyFile: 100e3}
+	for _, c := range []struct {
+		name                          string
+		withoutHistory, with, history float64
+		aged                          []*quantity
+	}{
+		{"twice the history takes twice the time", 1, 2, 200e3, nil},
+		{"twice the history takes four times the time", 1, 3, 200e3, []*quantity{restartWithHistory}},
+		{"the same history takes twice the time", 1, 2, 100e3, []*quantity{restartWithHistory}},
+		{"the store takes longer", 1.25, 2.25, 200e3, []*quantity{restartCPU}},
+	} {
+		end := sample{restartCPU: c.withoutHistory, restartWithHistory: c.with, historyFile: c.history}
+		for _, v := range judge([]sample{half, end}, full) {
+			if want := slices.Contains(c.aged, v.quantity); v.hasAged() != want {
+				t.Errorf("%s: hasAged = %v, want %v; %v", c.name, v.hasAged(), want, v)
+			}
 		}
 	}
 }

@@ -174,7 +174,7 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 		x[storedState] += float64(len(name) + len(must.Get(content.Meta(name))(t)))
 	}
 	for _, r := range must.Get(content.Records())(t) {
-		x[storedState] += float64(len(r.Key) + len(r.Value))
+		x[quantityOfRecord(r.Key)] += float64(len(r.Key) + len(r.Value))
 	}
 	for _, h := range must.Get(content.Headers())(t) {
 		x[storedState] += float64(len(h.Destination.Name))
@@ -184,6 +184,16 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 			x[storedDuplicates] += float64(len(peer.List))
 		}
 	}
+}
+
+// quantityOfRecord returns the figure that a record counts toward. Package sessions describes the
+// keys of subscribers.
+func quantityOfRecord(key string) *quantity {
+	switch kind, _, _ := strings.Cut(key, "/"); kind {
+	case "jms1", "jms1-peer", "mqtt", "mqtt-peer":
+		return storedSubscribers
+	}
+	return storedState
 }
 
 func (n *node) data() string { return filepath.Join(n.Dir(), "data") }
@@ -233,6 +243,7 @@ const cleanStarts = 5
 // measureRestart kills and starts b several times, and adds the times to the node's latest sample.
 func (n *node) measureRestart(t *testing.T, b *broker.Broker,
 	isUp func(context.Context, *broker.Broker) bool) {
+	isSlave := b == n.Broker // otherwise b is a copy of n
 	start := func() time.Duration {
 		b.Kill9()
 		began := b.Launch()
@@ -245,25 +256,52 @@ func (n *node) measureRestart(t *testing.T, b *broker.Broker,
 	x[restart] = start().Seconds()
 	awaitIdle(t, b.PID()) // or each later start would begin the same compaction again
 	b.Kill9()
-	// A start reads the history, which fills for a day.
-	pattern := filepath.Join(b.Dir(), "data", "*", history.FileName)
-	for _, file := range must.Get(filepath.Glob(pattern))(t) {
-		must.OK(t, os.Remove(file))
-	}
 
 	// The speed of a virtual machine drifts by half within minutes, so a new broker starts in turn.
 	young := broker.New(t, n.Kind(), options("young"))
 	defer os.RemoveAll(young.Dir())
-	var agedCPU, youngCPU time.Duration
+	starts := map[*quantity]func(){restartCPU: func() { start() }}
+	if !isSlave { // a slave reads no history
+		young.Launch()
+		_, newHistory := awaitHistory(t, young)
+		young.Kill9()
+		path, ownHistory := awaitHistory(t, b)
+		x[historyFile] = float64(len(ownHistory))
+		startWith := func(content []byte) {
+			b.Kill9()
+			must.OK(t, os.WriteFile(path, content, 0o600))
+			start()
+		}
+		starts[restartCPU] = func() { startWith(newHistory) }
+		starts[restartWithHistory] = func() { startWith(ownHistory) }
+	}
+	var youngCPU time.Duration
 	for range cleanStarts {
 		young.Launch()
 		young.AwaitGreeting()
 		youngCPU += cpuOf(t, young.PID())
 		young.Kill9()
-		start()
-		agedCPU += cpuOf(t, b.PID())
+		for q, start := range starts {
+			start()
+			x[q] += cpuOf(t, b.PID()).Seconds()
+		}
 	}
-	x[restartCPU] = agedCPU.Seconds() / youngCPU.Seconds()
+	for q := range starts {
+		x[q] /= youngCPU.Seconds()
+	}
+}
+
+// awaitHistory waits until a broker has written its history, and returns that file.
+func awaitHistory(t *testing.T, b *broker.Broker) (path string, content []byte) {
+	pattern := filepath.Join(b.Dir(), "data", "*", history.FileName)
+	wait.For(t, wait.Timeout, "the history of "+b.Name(), func() (string, bool) {
+		paths := must.Get(filepath.Glob(pattern))(t)
+		if len(paths) == 1 {
+			path = paths[0]
+		}
+		return fmt.Sprint(paths), path != ""
+	})
+	return path, must.Get(os.ReadFile(path))(t)
 }
 
 // awaitIdle waits until a process uses less than a tenth of a core.
