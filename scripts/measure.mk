@@ -90,12 +90,15 @@ bench-peers:
 	@$(call measure,Peers,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
 
 # What JMS applications commonly do, beside ActiveMQ 6 and Artemis. ROWS selects patterns, such as
-# "xa,pick". BRIDGES=0 or 1 selects one broker or two. PEERS and BASE are as for bench-peers.
+# "xa,pick". SETUPS selects among one, group and mesh, which run the files of hopwire init --hosts, and
+# plain and bridge, which are one broker and two without TLS or logins. The peers run in the first setup:
+# ActiveMQ in one, plain or bridge, and Artemis in plain. PEERS and BASE are as for bench-peers.
 bench-patterns: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-patterns: SETUPS ?= one,plain,group,mesh
 bench-patterns: ROUNDS ?= 3
 bench-patterns: MEASURE ?= 5s
 bench-patterns:
-	@$(call measure,Patterns,-rows '$(ROWS)' -peers '$(PEERS)' -bridges '$(BRIDGES)')
+	@$(call measure,Patterns,-rows '$(ROWS)' -peers '$(PEERS)' -setups '$(SETUPS)')
 
 # Waiting senders beside a program that only reads, writes and syncs. BASE names another hopwire binary.
 bench-floor: export HOPWIRE_BASE = $(abspath $(BASE))

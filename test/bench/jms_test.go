@@ -24,9 +24,10 @@ type jmsClient struct {
 	stderr strings.Builder
 }
 
-func (l *lab) startJMS(jars, program string) *jmsClient {
-	c := &jmsClient{cmd: exec.CommandContext(l.t.Context(), "java", "-Xmx512m", "-XX:+UseSerialGC",
-		"-cp", filepath.Join(jars, "*"), program)}
+// startJMS runs a program, which is the last of the JVM's arguments.
+func (l *lab) startJMS(jars string, args ...string) *jmsClient {
+	args = append([]string{"-Xmx512m", "-XX:+UseSerialGC", "-cp", filepath.Join(jars, "*")}, args...)
+	c := &jmsClient{cmd: exec.CommandContext(l.t.Context(), "java", args...)}
 	if l.tested {
 		c.cmd.Env = append(c.cmd.Environ(), "JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1")
 	}

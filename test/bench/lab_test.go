@@ -63,13 +63,14 @@ func (l *lab) name() string {
 	return fmt.Sprintf("bench-%04d", l.names)
 }
 
+const prioritizedPolicy = `<policyEntry queue="prioritized.&gt;" prioritizedMessages="true"/>`
+
 // options returns broker options that resemble ActiveMQ's default configuration.
 func (l *lab) options() broker.Options {
 	return broker.Options{Name: l.name(), Persistent: true, Bench: !l.tested,
 		Policy: `<policyEntry topic="&gt;"><pendingMessageLimitStrategy>` +
 			`<constantPendingMessageLimitStrategy limit="1000"/>` +
-			`</pendingMessageLimitStrategy></policyEntry>` +
-			`<policyEntry queue="prioritized.&gt;" prioritizedMessages="true"/>`}
+			`</pendingMessageLimitStrategy></policyEntry>` + prioritizedPolicy}
 }
 
 // optionsOf is options with the settings that only some kinds of broker have.

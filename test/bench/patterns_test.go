@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,12 +13,11 @@ import (
 	"time"
 
 	"hopwire/test/bench/load"
-	"hopwire/test/interop/broker"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 )
 
-var bridgesFlag = flag.String("bridges", "", "0 for one broker, 1 for two, or empty for both")
+var setupsFlag = flag.String("setups", "one", "names of setups for the patterns, with commas")
 
 // pattern is something that JMS applications commonly do. java/Patterns.java plays it.
 type pattern struct{ key, title string }
@@ -65,63 +63,6 @@ func choosePatterns(list string) (chosen []pattern, err error) {
 		chosen = append(chosen, patterns[i])
 	}
 	return chosen, nil
-}
-
-// site is one broker, or two with a duplex bridge. Messages travel from near to far.
-type site struct {
-	name      string
-	near, far string // URLs
-	pids      []int
-	jvm       bool
-	lacks     string // the key of a pattern that it cannot play with its default settings
-}
-
-func (l *lab) startSite(k broker.Kind, bridged bool) site {
-	options := func() broker.Options {
-		o := l.optionsOf(k)
-		o.Attributes += ` schedulerSupport="true"`
-		// By default, ActiveMQ's selectors see only the first 200 messages of a queue.
-		o.Policy += `<policyEntry queue="deep.&gt;" maxPageSize="30000"/>`
-		return o
-	}
-	near := broker.Start(l.t, k, options())
-	s := site{name: titleOf(near), near: near.URL(), far: near.URL(), pids: []int{near.PID()},
-		jvm: k.Real()}
-	if bridged {
-		o := options()
-		o.Connectors = []broker.Connector{
-			{Name: "hop", URI: broker.Static(near), Attributes: `duplex="true"`}}
-		far := broker.Start(l.t, k, o)
-		s.far = far.URL()
-		s.pids = append(s.pids, far.PID())
-	}
-	l.pids = append(l.pids, s.pids...)
-	return s
-}
-
-// sites starts Hopwire, the base binary if there is one, and the named peers. Artemis has no
-// bridges of ActiveMQ's kind.
-func (l *lab) sites(keys []string, bridged bool) []site {
-	all := []site{l.startSite(broker.Hopwire, bridged)}
-	if os.Getenv("HOPWIRE_BASE") != "" {
-		all = append(all, l.startSite(broker.Base, bridged))
-	}
-	if slices.Contains(keys, broker.ActiveMQ.String()) {
-		all = append(all, l.startSite(broker.ActiveMQ6, bridged))
-	}
-	p := peerOf("artemis")
-	if bridged || !slices.Contains(keys, p.key) {
-		return all
-	}
-	program, err := p.find()
-	if err != nil {
-		fmt.Fprintf(l.out, "Skipped: %s is not installed; run: %s\n\n", p.name, p.install)
-		return all
-	}
-	r := l.startPeer(p, program)
-	url := "tcp://" + r.addr
-	return append(all, site{name: r.name, near: url, far: url, pids: []int{r.pid}, jvm: true,
-		lacks: "virtual"})
 }
 
 // order gives java/Patterns.java a line, and returns its answer.
@@ -186,8 +127,9 @@ func (l *lab) comparePattern(p pattern, sites []site) (all []samples, notes []st
 		if !sites[i].jvm {
 			cold = []int{l.player.cmd.Process.Pid}
 		}
+		// The client's JVM warms up on the first site, and runs the same code for the others.
 		l.unread(min(l.measure, maxPatternWarmUp), func() {
-			l.warmUp(true, func() figures { return run(i, cold) })
+			l.warmUp(i == 0 || sites[i].jvm, func() figures { return run(i, cold) })
 		})
 	}
 	for round := range l.rounds {
@@ -203,17 +145,11 @@ func (l *lab) comparePattern(p pattern, sites []site) (all []samples, notes []st
 	return all, notes
 }
 
-// patternTable measures some patterns on one broker or over a bridge, and prints them.
-func (l *lab) patternTable(keys []string, chosen []pattern, bridged bool) {
-	if l.player == nil {
-		l.player = l.startJMS(need.JMS6(l.t), "java/Patterns.java")
-	}
-	if bridged {
-		fmt.Fprint(l.out, "Over a bridge:\n\n")
-	} else {
-		fmt.Fprint(l.out, "On one broker:\n\n")
-	}
-	sites, columns := l.sites(keys, bridged), []string{"pattern", "case", "measure"}
+// patternTable measures some patterns in some setups, and prints them.
+func (l *lab) patternTable(chosenSetups, peerKeys []string, chosen []pattern) {
+	sites := l.sites(chosenSetups, peerKeys)
+	l.player = l.startJMS(need.JMS6(l.t), append(l.trustOptions(sites), "java/Patterns.java")...)
+	columns := []string{"pattern", "case", "measure"}
 	for _, s := range sites {
 		columns = append(columns, s.name)
 	}
@@ -236,16 +172,14 @@ func TestMeasurePatterns(t *testing.T) {
 	must.OK(t, err)
 	chosen, err := choosePatterns(*rowsFlag)
 	must.OK(t, err)
-	if !slices.Contains([]string{"", "0", "1"}, *bridgesFlag) {
-		t.Fatalf("BRIDGES=%s: write 0 or 1, or leave it out for both", *bridgesFlag)
+	chosenSetups := strings.Split(*setupsFlag, ",")
+	for _, setup := range chosenSetups {
+		if !slices.Contains(setups, setup) {
+			t.Fatalf("no setup %q; there are %s", setup, strings.Join(setups, ", "))
+		}
 	}
 	l.heading()
-	if *bridgesFlag != "1" {
-		l.patternTable(keys, chosen, false)
-	}
-	if *bridgesFlag != "0" {
-		l.patternTable(keys, chosen, true)
-	}
+	l.patternTable(chosenSetups, keys, chosen)
 	fmt.Fprintln(l.out, factorLegend)
 }
 
@@ -253,14 +187,23 @@ func TestEveryPatternCanBeMeasured(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	l := newLab(t, brief, &out, io.Discard)
-	l.patternTable(nil, patterns, false)
-	l.patternTable(nil, patterns, true)
+	l.patternTable([]string{"one", "bridge"}, nil, patterns)
 	for _, p := range patterns {
-		if n := strings.Count(out.String(), "\n| "+p.key+" |"); n != 2 {
-			t.Errorf("%s has %d rows, want 2:\n%s", p.key, n, &out)
+		if n := strings.Count(out.String(), "\n| "+p.key+" |"); n != 1 {
+			t.Errorf("%s has %d rows, want 1:\n%s", p.key, n, &out)
 		}
 	}
 	if _, err := choosePatterns("xa,kafka"); err == nil {
 		t.Error("there is a pattern kafka")
+	}
+}
+
+func TestAPatternCanBeMeasuredOnAGroupAndAMesh(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	newLab(t, brief, &out, io.Discard).patternTable([]string{"group", "mesh"}, nil, patterns[:1])
+	if !strings.Contains(out.String(), "| Hopwire, group | Hopwire, mesh |") ||
+		strings.Count(out.String(), operations.unit) != 2 {
+		t.Errorf("want a rate for each setup:\n%s", &out)
 	}
 }
