@@ -35,6 +35,8 @@ type Agreement struct {
 	InitialDelay time.Duration
 	// Echo gives the peer quick signs of life while it is sending; see transport.Conn.Echo.
 	Echo bool
+	// NoDelay means that the peer has agreed to set TCP_NODELAY.
+	NoDelay bool
 }
 
 // Reader turns the peer's bytes into commands.

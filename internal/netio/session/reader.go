@@ -82,6 +82,9 @@ func (s *Session) handshake() error {
 	if a.Echo {
 		s.conn.Echo(s.requestKeepAlive)
 	}
+	if a.NoDelay {
+		s.conn.ExpectNoDelay()
+	}
 	s.conn.Hold(true) // see read
 	s.reader = a.Reader
 	for range readAhead {

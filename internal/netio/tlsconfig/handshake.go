@@ -29,9 +29,9 @@ var errNoCertificate = errors.New("no client certificate, but needClientAuth is 
 	" client a key store with a certificate whose issuer is in this broker's trust store, and whose" +
 	" key is RSA (not RSASSA-PSS), EC or Ed25519")
 
-// Server returns the handshake for a connection that was accepted from an IP address.
+// Server returns the handshake for a connection that was accepted from an IP address. It
+// resumes no session; see [Tickets].
 func Server(c *Credentials, o Options, peerIP string) *Handshake {
-	// A resumed session would outlive changes of the trust store and the revocation lists.
 	config := &tls.Config{Certificates: c.Certificates, SessionTicketsDisabled: true}
 	o.apply(config)
 	h := &Handshake{Config: config, Server: true}

@@ -62,6 +62,7 @@ func (l *Listener) Adopt(ctx context.Context, c *Conn, from Origin) error {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Minute})
 	}
 	c.setOptions(l.opt)
+	c.ExpectNoDelay() // of the other member
 	c.client = client
 	c.origin = &from
 	return nil

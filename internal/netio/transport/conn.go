@@ -24,8 +24,9 @@ type Conn struct {
 	release  func()    // frees its place in the listener; may be nil
 	listener *Listener // in which it has that place; may be nil
 
-	raw rawIO
-	tls *secured // if the connection is encrypted
+	raw  rawIO
+	acks promptAcks
+	tls  *secured // if the connection is encrypted
 
 	client net.Addr  // as a PROXY header has named it; may be nil
 	origin *Origin   // if another member relays it; see Listener.Adopt
@@ -88,7 +89,11 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if c.opt.SoTimeout > 0 {
 		_ = c.SetReadDeadline(time.Now().Add(c.opt.SoTimeout))
 	}
+	if c.acks.enabled {
+		c.acknowledgeUnanswered()
+	}
 	n, err := c.raw.read(c.Conn, p)
+	c.acks.writesAtRead = c.writes.Load()
 	if n > 0 {
 		c.reads.Add(uint64(n))
 	}
@@ -135,6 +140,22 @@ func (c *Conn) writeNow(p []byte) int {
 		c.writes.Add(1)
 	}
 	return n
+}
+
+// canOffer reports whether offer can write anything.
+func (c *Conn) canOffer() bool { return c.below == nil && c.socket().raw.available() }
+
+// offer is writeNow for a connection that may have TLS. If sent is false, some of the n bytes are
+// encrypted and wait for secured.flush.
+func (c *Conn) offer(p []byte) (n int, sent bool) {
+	if c.tls == nil {
+		return c.writeNow(p), true
+	}
+	n, sent = c.tls.writeNow(p)
+	if n > 0 {
+		c.writes.Add(1)
+	}
+	return n, sent
 }
 
 // WriteAll writes p, unless the peer accepts no byte for Options.StallTimeout. Calls must not

@@ -44,6 +44,7 @@ var (
 // handshakes runs the TLS handshakes of a listener's new connections.
 type handshakes struct {
 	keys    tlsconfig.Source
+	tickets tlsconfig.Tickets
 	failed  func(remote string, f *tlsconfig.Failure)
 	group   *rungroup.Group
 	freed   chan struct{} // signalled when a handshake has ended
@@ -163,7 +164,7 @@ func (hs *handshakes) removeLocked(h *pendingHandshake) {
 func (h *pendingHandshake) run(ctx context.Context) *Conn {
 	hs, socket := h.owner, h.socket
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
-	s := newSecured(socket, tlsconfig.Server(hs.keys.Credentials(), socket.opt.TLS, h.host))
+	s := newSecured(socket, hs.tickets.Server(hs.keys.Credentials(), socket.opt.TLS, h.host))
 	c := s.conn()
 	_ = socket.SetReadDeadline(time.Now().Add(socket.opt.handshakeTimeout()))
 	s.records.pending.Store(h)
@@ -172,6 +173,7 @@ func (h *pendingHandshake) run(ctx context.Context) *Conn {
 	h.releaseProcessor()
 	if err == nil && hs.remove(h) {
 		_ = socket.SetReadDeadline(time.Time{})
+		s.records.established = true
 		return c
 	}
 	hs.mu.Lock()

@@ -193,6 +193,7 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 	conn := Wrap(c, l.opt)
 	conn.release = release
 	conn.listener = l
+	conn.acks.enabled = true
 	handle(conn)
 }
 

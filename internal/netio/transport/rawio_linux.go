@@ -7,6 +7,8 @@ import (
 	"os"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // rawIO reads and writes a TCP socket with raw, non-blocking system calls. Go's usual calls notify
@@ -130,4 +132,17 @@ func (d *rawIO) setLowWater(bytes int) {
 			_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVLOWAT, bytes)
 		})
 	}
+}
+
+// acknowledge sends the TCP acknowledgement that the kernel is delaying, if there is one.
+func (d *rawIO) acknowledge() {
+	if d.available() {
+		_ = d.conn.Control(setQuickAck) // a dead socket fails at the next read
+	}
+}
+
+func setQuickAck(fd uintptr) {
+	on := int32(1)
+	_, _, _ = unix.RawSyscall6(unix.SYS_SETSOCKOPT, fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK,
+		uintptr(unsafe.Pointer(&on)), unsafe.Sizeof(on), 0)
 }

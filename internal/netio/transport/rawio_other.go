@@ -16,3 +16,5 @@ func (*rawIO) read(c net.Conn, p []byte) (int, error) { return c.Read(p) }
 func (*rawIO) write([]byte) int { return 0 }
 
 func (d *rawIO) setLowWater(int) {}
+
+func (*rawIO) acknowledge() {}

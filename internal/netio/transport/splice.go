@@ -56,6 +56,10 @@ func Splice(ctx context.Context, g *rungroup.Group, client, broker *Conn, onClos
 	o := broker.opt
 	o.StallTimeout = noStallTimeout // flow control may hold a producer for any time
 	broker.setOptions(o)
+	// OpenWire clients set TCP_NODELAY after their handshake, which a splice does not read.
+	if l := client.socket().listener; l != nil && l.uri.isOpenWire() {
+		client.ExpectNoDelay()
+	}
 	s := &splice{client: client, broker: broker, running: 2, closed: make(chan struct{}),
 		onClose: onClose}
 	s.unwatch = context.AfterFunc(ctx, s.close)

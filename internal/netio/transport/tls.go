@@ -8,8 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
-	"sync/atomic"
-	"time"
+	"slices"
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/netio/tlsconfig"
@@ -22,50 +21,6 @@ type secured struct {
 	handshake *tlsconfig.Handshake
 	accepted  bool // data has arrived, so the peer has accepted the handshake; owned by the reader
 }
-
-// recordSocket is the socket as crypto/tls sees it. It keeps the raw system calls, and applies
-// soWriteTimeout itself, because a TLS connection does not survive a write that has timed out.
-type recordSocket struct {
-	*Conn
-	armed    time.Time // see Conn.writeBlocking; crypto/tls serializes the writes
-	buffered bool      // Read must not touch the socket; owned by the reader
-	// pending is set during the handshake of an accepted connection.
-	pending atomic.Pointer[pendingHandshake]
-	// Close sets closing, after which no write begins to block; blocked is set while one may.
-	closing, blocked atomic.Bool
-}
-
-func (r *recordSocket) Read(p []byte) (int, error) {
-	if r.buffered {
-		return 0, os.ErrDeadlineExceeded // crypto/tls carries on after this error
-	}
-	if h := r.pending.Load(); h != nil {
-		return h.read(p)
-	}
-	return r.Conn.Read(p)
-}
-
-func (r *recordSocket) Write(p []byte) (int, error) {
-	rest := p[r.writeNow(p):]
-	if len(rest) == 0 {
-		return len(p), nil
-	}
-	r.blocked.Store(true)
-	defer r.blocked.Store(false)
-	if r.closing.Load() {
-		return 0, net.ErrClosed
-	}
-	if h := r.pending.Load(); h != nil {
-		defer h.awaitPeer()()
-	}
-	if err := r.writeBlocking(rest, &r.armed); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
-
-// SetWriteDeadline has no effect, because Write sets its own.
-func (*recordSocket) SetWriteDeadline(time.Time) error { return nil }
 
 // newSecured puts TLS on top of a socket, before the handshake.
 func newSecured(socket *Conn, h *tlsconfig.Handshake) *secured {
@@ -104,20 +59,54 @@ func (s *secured) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// Write encrypts p, and sends the records of up to encryptBytes with one system call.
+func (s *secured) Write(p []byte) (n int, err error) {
+	s.records.sending.Lock()
+	defer s.records.sending.Unlock()
+	for part := range slices.Chunk(p, encryptBytes) {
+		if _, err := s.Conn.Write(part); err != nil {
+			return n, err
+		}
+		if err := s.records.send(); err != nil {
+			return n, err
+		}
+		n += len(part)
+	}
+	return n, nil
+}
+
+// writeNow encrypts the first n bytes of p, and never blocks. If sent is false, the socket has not
+// taken all of their records, and the caller must call flush.
+func (s *secured) writeNow(p []byte) (n int, sent bool) {
+	if !s.records.sending.TryLock() {
+		return 0, true
+	}
+	defer s.records.sending.Unlock()
+	n, _ = s.Conn.Write(p[:min(len(p), encryptBytes)]) // the next Write returns the same error
+	return n, s.records.sendNow()
+}
+
+// flush waits until the socket has taken all records.
+func (s *secured) flush() error {
+	s.records.sending.Lock()
+	defer s.records.sending.Unlock()
+	return s.records.send()
+}
+
 // Close never blocks. It sends close_notify if the socket takes it at once, because ActiveMQ logs a
 // warning without it.
 func (s *secured) Close() error {
-	s.records.closing.Store(true)
-	if !s.records.blocked.Load() {
-		_ = s.Conn.Close() // it fails if close_notify does not fit
-	}
-	_ = s.records.Close() // it may be closed already
+	_ = s.Conn.Close() // it may be closed already
+	_ = s.records.Close()
 	return nil
 }
 
 // CloseWrite sends close_notify, and half-closes the socket.
 func (s *secured) CloseWrite() error {
 	err := s.Conn.CloseWrite()
+	if err == nil {
+		err = s.flush()
+	}
 	if err == nil {
 		s.records.CloseWrite()
 	}
@@ -148,6 +137,7 @@ func Secure(ctx context.Context, socket *Conn, h *tlsconfig.Handshake) (*Conn, e
 		socket.Close()
 		return nil, s.explain(err)
 	}
+	s.records.established = true
 	return s.conn(), nil
 }
 

@@ -6,18 +6,27 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/wait"
 )
 
 type fixedKeys tlsconfig.Credentials
 
 func (k *fixedKeys) Credentials() *tlsconfig.Credentials { return (*tlsconfig.Credentials)(k) }
+
+type changingKeys struct {
+	atomic.Pointer[tlsconfig.Credentials]
+}
+
+func (k *changingKeys) Credentials() *tlsconfig.Credentials { return k.Load() }
 
 // tlsPort is a listener with TLS, for a protocol other than OpenWire.
 type tlsPort struct {
@@ -207,4 +216,43 @@ func TestAPartOfATLSRecordIsASignOfLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	wait.For(t, wait.Timeout, "heard", func() (string, bool) { return "", heard() })
+}
+
+// resumes connects with a configuration, and reports whether that has resumed a session.
+func (p *tlsPort) resumes(config *tls.Config) bool {
+	client := must.Get(tls.Dial("tcp", p.Addr().String(), config))(p.t)
+	defer client.Close()
+	next(p.t, p.accepted).Close()
+	must.Get(io.ReadAll(client))(p.t) // the ticket arrives after the handshake
+	return client.ConnectionState().DidResume
+}
+
+func TestASessionIsResumedUntilTheCredentialsChange(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		keys := &changingKeys{}
+		p := listenTLS(t, "", func(l *Listener) {
+			keys.Store(l.handshakes.keys.Credentials())
+			l.handshakes.keys = keys
+		})
+		config := p.ca.ClientConfig()
+		config.MaxVersion = version
+		config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+		got := []bool{p.resumes(config), p.resumes(config)}
+		keys.Store(new(*keys.Load()))
+		got = append(got, p.resumes(config), p.resumes(config))
+		if !slices.Equal(got, []bool{false, true, false, true}) {
+			t.Errorf("%s: resumed %v", tls.VersionName(version), got)
+		}
+	}
+}
+
+func TestAListenerThatAsksForCertificatesResumesNoSession(t *testing.T) {
+	for _, option := range []string{"transport.needClientAuth=true", "transport.wantClientAuth=true"} {
+		p := listenTLS(t, option)
+		config := p.ca.ClientConfig(p.ca.Issue("CN=alice"))
+		config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+		if p.resumes(config) || p.resumes(config) {
+			t.Errorf("%s: a session was resumed", option)
+		}
+	}
 }

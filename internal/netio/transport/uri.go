@@ -42,6 +42,11 @@ func (u URI) Address() string { return net.JoinHostPort(u.Host, u.Port) }
 // Encrypted reports whether the scheme has TLS.
 func (u URI) Encrypted() bool { return tlsconfig.Encrypted(u.Scheme) }
 
+// isOpenWire reports whether the scheme stands for OpenWire alone.
+func (u URI) isOpenWire() bool {
+	return slices.Contains(address.OpenWireSchemes, u.Scheme) && !strings.HasPrefix(u.Scheme, "auto")
+}
+
 // ParseURI parses the URI of a broker, whose scheme must be one of address.OpenWireSchemes. For
 // lists such as failover: and static:, see address.Members.
 func ParseURI(text string) (URI, error) {

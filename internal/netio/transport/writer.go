@@ -53,6 +53,7 @@ type Writer struct {
 	begun      bool       // Start has put its first bytes in rest
 	rest       []byte     // to be written before anything else
 	restPieces []piece    // pieces within rest
+	unsent     bool       // TLS has records that the socket has not taken; they precede rest
 	wireBytes  int64      // written since the last reportWrite
 	err        error      // from Fill or Stop; returned once rest is written
 }
@@ -91,6 +92,7 @@ func (w *Writer) Stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.rest, w.restPieces, w.err = nil, nil, net.ErrClosed
+	w.unsent = false
 }
 
 // Wake makes the writer call Fill. It may be called from any goroutine.
@@ -104,12 +106,12 @@ func (w *Writer) Wake() {
 // the writer for the rest. It never blocks. For small output this saves a wake-up, which costs more
 // than the write.
 func (w *Writer) Flush() {
-	if !w.conn.raw.available() || w.shaper.Load() != nil || !w.mu.TryLock() {
+	if !w.conn.canOffer() || w.shaper.Load() != nil || !w.mu.TryLock() {
 		w.Wake() // the writer is busy, and may have missed the new output
 		return
 	}
 	defer w.mu.Unlock()
-	if !w.begun || len(w.rest) > 0 || w.err != nil {
+	if !w.begun || w.isBehind() || w.err != nil {
 		w.Wake()
 		return
 	}
@@ -123,20 +125,24 @@ func (w *Writer) Flush() {
 		w.Wake()
 		return
 	}
-	n := w.conn.writeNow(buf.b)
+	n, sent := w.conn.offer(buf.b)
+	w.unsent = !sent
 	if n < len(buf.b) && cap(buf.b) > maxPooledBytes {
 		w.rest, buf.b = buf.b[n:], nil // too large for the pool, so keep it instead of copying
 	} else {
 		w.rest = append(w.rest, buf.b[n:]...)
 	}
 	w.wireBytes += int64(n)
-	if len(w.rest) == 0 {
+	if !w.isBehind() {
 		w.reportWrite()
 	}
-	if more || len(w.rest) > 0 || w.err != nil {
+	if more || w.isBehind() || w.err != nil {
 		w.Wake()
 	}
 }
+
+// isBehind reports whether the socket has yet to take output of Start or of an earlier Fill.
+func (w *Writer) isBehind() bool { return len(w.rest) > 0 || w.unsent }
 
 func (w *Writer) reportWrite() {
 	if observer, ok := w.source.(WriteObserver); ok {
@@ -159,7 +165,13 @@ func (w *Writer) work() {
 func (w *Writer) drain() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.rest) > 0 {
+	if w.unsent {
+		if err := w.conn.tls.flush(); err != nil {
+			return err
+		}
+	}
+	if w.isBehind() {
+		w.unsent = false
 		if err := w.writeAll(w.rest, w.restPieces, nil); err != nil {
 			return err
 		}

@@ -104,7 +104,7 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 		Encoder: enc, Inactivity: peer.Format.Inactivity, InitialDelay: peer.Format.InitialDelay,
 		ReadTimeout: transport.ReadTimeout(offer.Options.MaxInactivityDuration,
 			peer.Options.MaxInactivityDuration),
-		Echo: peer.HopwireLevel > 0,
+		Echo: peer.HopwireLevel > 0, NoDelay: peer.Format.TCPNoDelay,
 	}, nil
 }
 
