@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/kit/certs"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
@@ -20,21 +22,24 @@ import (
 // budget is the most that a message may cost all brokers on its way from socket to socket. Lower it
 // after an improvement.
 type budget struct {
-	scheme string // "" for OpenWire
+	scheme string // of a further listener; "" for OpenWire without TLS
 	hops   int    // bridges on the way
 
 	streamed float64 // allocations for a non-persistent message in a stream
 	stored   float64 // allocations for a persistent one, with 100 sends in flight
-	calls    float64 // reads and writes for a non-persistent one that travels alone
+	calls    float64 // reads, writes and socket options for a non-persistent one that travels alone
 	syncs    float64 // for a persistent one that travels alone, to a queue without a consumer
 }
 
+// STOMP and AMQP need one call more than OpenWire: their clients may not set TCP_NODELAY, so the
+// broker acknowledges the packet of a consumer's acknowledgement at once.
 var budgets = []budget{
 	{"", 0, 3.9, 7, 5.5, 1.2},
 	{"", 1, 9.2, 18, 12, 3.2},
-	{"stomp", 0, 10, 20, 5.5, 1.2},
+	{"ssl", 0, 4.6, 8, 5.5, 1.2},
+	{"stomp", 0, 10, 20, 6.5, 1.2},
 	{"mqtt", 0, 3.9, 20, 3.5, 1.2},
-	{"amqp", 0, 8, 13, 5.5, 1.2},
+	{"amqp", 0, 8, 13, 6.5, 1.2},
 }
 
 // Messages in a stream share their system calls and syncs. How many share one depends on the
@@ -83,6 +88,7 @@ type counted struct {
 	budget
 	l   *lab
 	way []observed
+	tls *tls.Config // nil without TLS
 }
 
 // startCounted starts the brokers of a budget, as they are built for a release. The bridges also
@@ -94,6 +100,12 @@ func startCounted(t *testing.T, b budget) counted {
 		o := c.l.options()
 		if b.scheme != "" {
 			o.Protocols = []string{b.scheme}
+		}
+		if b.scheme == "ssl" {
+			ca := certs.NewCA(t, "bench")
+			o.Elements = certs.SSLContext(t, ca.Issue("CN=broker", certs.Loopback), ca)
+			c.tls = ca.ClientConfig()
+			c.tls.ServerName = "localhost"
 		}
 		if len(c.way) > 0 {
 			o.Connectors = []broker.Connector{{Name: "hop", URI: broker.Static(c.way[0].Broker),
@@ -116,7 +128,8 @@ func (c counted) aim(o load.Options) load.Options {
 	o = c.l.aim(o)
 	o.ProducerAddr, o.ConsumerAddr = c.way[0].Addr(), c.way[c.hops].Addr()
 	if c.scheme != "" {
-		o.Protocol = protocols[c.scheme]
+		o.Protocol = protocols[c.scheme] // OpenWire for ssl
+		o.TLS = c.tls
 		o.ProducerAddr = fmt.Sprint("127.0.0.1:", c.way[0].PortOf(c.scheme))
 		o.ConsumerAddr = o.ProducerAddr
 	}
@@ -171,11 +184,11 @@ func (c counted) perMessage(o load.Options, count int) cost {
 	}
 }
 
-// callsAlone returns the reads and writes for a message that travels alone. It leaves out those by
+// callsAlone returns the system calls for a message that travels alone. It leaves out those by
 // which Go's scheduler wakes its threads, because their number depends on the machine's load.
 func (c counted) callsAlone(count int) float64 {
 	o := c.aim(load.Options{InFlight: 1})
-	calls, err := c.l.trace(o.PIDs, "read,write,readv,writev,pread64,pwrite64", func() {
+	calls, err := c.l.trace(o.PIDs, "read,write,readv,writev,pread64,pwrite64,setsockopt", func() {
 		must.OK(c.l.t, load.Pass(c.l.step(), o, count, func() {}))
 	})
 	need.Feature(c.l.t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))

@@ -2,6 +2,7 @@ package load
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
@@ -38,6 +39,8 @@ type Options struct {
 	Behind       bool    // Dest has a backlog, which stays: consumers take only as many as are sent
 	SendBuffer   int     // of each socket, in bytes; 0 leaves it to the system
 	Replicas     int     // of a JetStream stream; above 1, STOMP asks RabbitMQ for a quorum queue
+
+	TLS *tls.Config // nil for plain TCP
 
 	// Mesh replaces both addresses in Run: producer i and consumer i connect to Mesh[i].
 	Mesh []string

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"sync"
@@ -71,7 +72,11 @@ func dial(ctx context.Context, addr string, o Options) (*conn, client, error) {
 			return nil, nil, err
 		}
 	}
-	c := newConn(socket)
+	stream := socket
+	if o.TLS != nil {
+		stream = tls.Client(socket, o.TLS)
+	}
+	c := newConn(stream)
 	protocol := newClient(c, o)
 	return c, protocol, protocol.greet()
 }
