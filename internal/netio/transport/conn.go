@@ -93,7 +93,9 @@ func (c *Conn) Read(p []byte) (int, error) {
 		c.acknowledgeUnanswered()
 	}
 	n, err := c.raw.read(c.Conn, p)
-	c.acks.writesAtRead = c.writes.Load()
+	if c.acks.enabled {
+		c.acks.writesAtRead = c.writes.Load()
+	}
 	if n > 0 {
 		c.reads.Add(uint64(n))
 	}

@@ -6,7 +6,7 @@
 //
 // TLS is below the protocols too. [DialWith] and a listener with [Listener.UseTLS] finish the
 // handshake before they return a Conn. A listener limits the memory and the processor time of
-// unfinished handshakes; see handshakes.go.
+// unfinished handshakes; see handshakes.go. Afterwards records.go collects the encrypted output.
 package transport
 
 import (
