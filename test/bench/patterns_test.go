@@ -187,7 +187,7 @@ func TestEveryPatternCanBeMeasured(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	l := newLab(t, brief, &out, io.Discard)
-	l.patternTable([]string{"one", "bridge"}, nil, patterns)
+	l.patternTable([]string{"plain", "bridge"}, nil, patterns)
 	for _, p := range patterns {
 		if n := strings.Count(out.String(), "\n| "+p.key+" |"); n != 1 {
 			t.Errorf("%s has %d rows, want 1:\n%s", p.key, n, &out)
@@ -198,12 +198,13 @@ func TestEveryPatternCanBeMeasured(t *testing.T) {
 	}
 }
 
-func TestAPatternCanBeMeasuredOnAGroupAndAMesh(t *testing.T) {
+func TestAPatternCanBeMeasuredInTheRecommendedSetups(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	newLab(t, brief, &out, io.Discard).patternTable([]string{"group", "mesh"}, nil, patterns[:1])
-	if !strings.Contains(out.String(), "| Hopwire, group | Hopwire, mesh |") ||
-		strings.Count(out.String(), operations.unit) != 2 {
+	l := newLab(t, brief, &out, io.Discard)
+	l.patternTable([]string{"one", "group", "mesh"}, nil, patterns[:1])
+	if !strings.Contains(out.String(), "| Hopwire, one | Hopwire, group | Hopwire, mesh |") ||
+		strings.Count(out.String(), operations.unit) != 3 {
 		t.Errorf("want a rate for each setup:\n%s", &out)
 	}
 }

@@ -159,6 +159,9 @@ func (l *lab) startGenerated(k broker.Kind, setup string) site {
 		file := filepath.Join(host, "conf", "activemq.xml")
 		xml := strings.Replace(string(read(file)), "</policyEntries>",
 			prioritizedPolicy+"</policyEntries>", 1)
+		if l.tested { // a busy machine must not cause an election
+			xml = strings.Replace(xml, "<replicatedStore ", `<replicatedStore electionTimeout="10000" `, 1)
+		}
 		must.OK(l.t, os.WriteFile(filepath.Join(dir, file), []byte(xml), 0o600))
 		cmd := l.hopwire(k, "start", filepath.Join(dir, file))
 		cmd.Stdout = &log

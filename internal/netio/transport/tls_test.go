@@ -251,7 +251,8 @@ func TestAListenerThatAsksForCertificatesResumesNoSession(t *testing.T) {
 		p := listenTLS(t, option)
 		config := p.ca.ClientConfig(p.ca.Issue("CN=alice"))
 		config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-		if p.resumes(config) || p.resumes(config) {
+		p.resumes(config) // would fetch a ticket
+		if p.resumes(config) {
 			t.Errorf("%s: a session was resumed", option)
 		}
 	}
