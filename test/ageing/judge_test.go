@@ -57,11 +57,13 @@ var (
 	disk = &quantity{name: "disk", unit: megabytes, fills: true, noise: writeBuffer}
 	// The store leaves up to a write buffer of garbage in its tables.
 	diskData = &quantity{name: "disk without logs", unit: megabytes, fills: true, noise: writeBuffer}
-	// storedState is what the store has apart from the next three, so it shows a small leak on disk.
+	// storedState is what the store has apart from its duplicate detection, so it shows a small leak
+	// on disk.
 	storedState = &quantity{name: "stored state", unit: kilobytes}
-	// A sample may include subscribers that have just moved, which a broker is about to forget. So
-	// the lowest sample of their records counts.
-	storedSubscribers = &quantity{name: "stored subscribers", unit: kilobytes}
+	// storedSubscribers is a part of storedState, and is judged only as that. A sample may include
+	// subscribers that have just moved, which a broker is about to forget. That takes five minutes if
+	// the subscription was removed on the new broker meanwhile.
+	storedSubscribers = &quantity{name: "subscribers in the stored state", unit: kilobytes}
 	// The bounds are those of the manual, for the destinations of this load.
 	storedDuplicates = &quantity{name: "stored duplicate-detection records", unit: count,
 		bound: 500_000, neverFull: true}
@@ -150,7 +152,8 @@ func (v verdict) String() string {
 func judge(samples []sample, z size) (all []verdict) {
 	first, second := samples[:len(samples)/2], samples[len(samples)/2:]
 	for _, q := range quantities {
-		if !slices.ContainsFunc(samples, func(x sample) bool { return x.has(q) }) {
+		isMeasured := slices.ContainsFunc(samples, func(x sample) bool { return x.has(q) })
+		if !isMeasured || q == storedSubscribers {
 			continue
 		}
 		v := verdict{quantity: q, half: q.typical(first), end: q.typical(second)}
@@ -180,18 +183,20 @@ func growthOfReadingHistory(first, second []sample) float64 {
 	return reading * max(0, historyFile.typical(second)-before) / max(1, before)
 }
 
-// typical returns the median of some samples. For storedSubscribers it returns the lowest, which a
-// leak raises too.
+// typical returns the median of some samples. Of the subscribers in the stored state it takes the
+// lowest sample, which a leak raises too.
 func (q *quantity) typical(samples []sample) float64 {
-	var values []float64
+	var values, subscribers []float64
 	for _, x := range samples {
-		values = append(values, x[q])
+		var part float64
+		if q == storedState {
+			part = x[storedSubscribers]
+		}
+		values = append(values, x[q]-part)
+		subscribers = append(subscribers, part)
 	}
 	slices.Sort(values)
-	if q == storedSubscribers {
-		return values[0]
-	}
-	return values[len(values)/2]
+	return values[len(values)/2] + slices.Min(subscribers)
 }
 
 func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
@@ -208,9 +213,6 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 		{"more than a fifth", otherFiles, full, []float64{30, 30, 30, 37, 37, 37}, true},
 		{"one high sample at the end", otherFiles, full, []float64{30, 30, 30, 30, 30, 90}, false},
 		{"one high sample at half time", otherFiles, full, []float64{30, 30, 90, 60, 60, 60}, true},
-		{"subscribers that move", storedSubscribers, full, []float64{25, 25, 38, 26, 38, 42}, false},
-		{"subscribers that stay", storedSubscribers, full, []float64{25, 25, 38, 31, 38, 42}, true},
-		{"other state with one low sample", storedState, full, []float64{25, 25, 38, 26, 38, 42}, true},
 		{"a history within its bound", historyFile, full, []float64{0, 0, 0, mb, mb, mb}, false},
 		{"a history above its bound", historyFile, short, []float64{0, 0, 0, 7e7, 7e7, 7e7}, true},
 		{"from nothing", subscriptions, full, []float64{0, 0, 0, 1, 1, 1}, true},
@@ -228,6 +230,28 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 			samples = append(samples, sample{c.q: value})
 		}
 		if v := judge(samples, c.z)[0]; v.hasAged() != c.hasAged {
+			t.Errorf("%s: hasAged = %v, want %v; %v", c.name, v.hasAged(), c.hasAged, v)
+		}
+	}
+}
+
+func TestOnlySubscribersAreJudgedByTheirLowestSample(t *testing.T) {
+	steady := []float64{12, 12, 12, 12, 12, 12}
+	comesAndGoes := []float64{12, 12, 25, 13, 25, 29}
+	for _, c := range []struct {
+		name              string
+		subscribers, rest []float64
+		hasAged           bool
+	}{
+		{"subscribers that have just moved", comesAndGoes, steady, false},
+		{"subscribers that are never forgotten", []float64{12, 12, 25, 18, 25, 29}, steady, true},
+		{"other state with one low sample", steady, comesAndGoes, true},
+	} {
+		var samples []sample
+		for i, part := range c.subscribers {
+			samples = append(samples, sample{storedState: part + c.rest[i], storedSubscribers: part})
+		}
+		if v := judge(samples, full)[0]; v.hasAged() != c.hasAged {
 			t.Errorf("%s: hasAged = %v, want %v; %v", c.name, v.hasAged(), c.hasAged, v)
 		}
 	}

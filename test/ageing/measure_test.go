@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -174,7 +175,11 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 		x[storedState] += float64(len(name) + len(must.Get(content.Meta(name))(t)))
 	}
 	for _, r := range must.Get(content.Records())(t) {
-		x[quantityOfRecord(r.Key)] += float64(len(r.Key) + len(r.Value))
+		size := float64(len(r.Key) + len(r.Value))
+		x[storedState] += size
+		if isOfSubscriber(r.Key) {
+			x[storedSubscribers] += size
+		}
 	}
 	for _, h := range must.Get(content.Headers())(t) {
 		x[storedState] += float64(len(h.Destination.Name))
@@ -186,14 +191,10 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 	}
 }
 
-// quantityOfRecord returns the figure that a record counts toward. Package sessions describes the
-// keys of subscribers.
-func quantityOfRecord(key string) *quantity {
-	switch kind, _, _ := strings.Cut(key, "/"); kind {
-	case "jms1", "jms1-peer", "mqtt", "mqtt-peer":
-		return storedSubscribers
-	}
-	return storedState
+// isOfSubscriber reports whether a record has one of the keys of package sessions.
+func isOfSubscriber(key string) bool {
+	kind, _, _ := strings.Cut(key, "/")
+	return slices.Contains([]string{"jms1", "jms1-peer", "mqtt", "mqtt-peer"}, kind)
 }
 
 func (n *node) data() string { return filepath.Join(n.Dir(), "data") }
