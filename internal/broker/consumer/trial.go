@@ -20,9 +20,12 @@ const (
 	// A step is twice the time that the queue's consumers keep their one message, within these limits.
 	minTrialStep = 100 * time.Millisecond
 	maxTrialStep = 500 * time.Millisecond
-	// quickStep is the step until a queue has seen a consumer decline a message. A transacted job
-	// acknowledges nothing before its end, and takes a longer pause for the end of the queue.
-	quickStep = 25 * time.Millisecond
+	// A consumer that is not known to take one message gets quickSteps more, one for each quickStep.
+	// Those let a steady consumer end its trial soon. Until a queue has seen a consumer decline a
+	// message, all steps after the first message are quick: a transacted job acknowledges nothing
+	// before its end, and takes a longer pause for the end of the queue.
+	quickStep  = 25 * time.Millisecond
+	quickSteps = 2
 	// A trial lasts from the first message for minTrial and twice that time, which counts up to
 	// maxKept. Without cause for doubt, it ends after idleTrial if no message has come.
 	minTrial  = time.Second
@@ -51,6 +54,11 @@ type habit struct {
 // trial is the state of a consumer's trial.
 type trial struct {
 	step, length time.Duration
+	quick        int64 // quickSteps or 0
+	isSuspected  bool  // an earlier consumer has declined a message, and no steady one has followed
+	// atFirst is the allowance at the first message, from which the steps are quick. It is 0 before
+	// that message, and for a suspected consumer.
+	atFirst int64
 	// began is the time of the consumer's first message. If its predecessors give no cause for doubt,
 	// waiting counts too, and it is the time of opening.
 	began       time.Duration
@@ -66,7 +74,7 @@ type trial struct {
 
 // beginTrial is called when the consumer has been attached to its queues.
 func (c *Consumer) beginTrial() {
-	c.trial = trial{step: quickStep, length: idleTrial, began: c.m.rt.Mono()}
+	c.trial = trial{step: minTrialStep, quick: quickSteps, length: idleTrial, began: c.m.rt.Mono()}
 	if len(c.cursors) == 0 { // a wildcard may get queues later
 		return
 	}
@@ -83,8 +91,10 @@ func (c *Consumer) beginTrial() {
 	h.bridged = h.bridged || len(d.Bridges) > 0
 	t.awaitsFirst = true
 	t.length = minTrial + 2*h.kept
+	t.isSuspected = h.kept > 0 || h.trusted > 0
 	if h.trusted > 0 {
 		t.step = min(max(2*h.kept, minTrialStep), maxTrialStep)
+		t.quick = 0
 		t.limits = h.bridged
 	}
 }
@@ -98,7 +108,12 @@ func (t *trial) allowance(now time.Duration) int64 {
 	if t.awaitsFirst {
 		return 1
 	}
-	return 1 + int64((now-t.began)/t.step)
+	age := now - t.began
+	allowed := 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
+	if t.atFirst > 0 {
+		return max(allowed, t.atFirst+int64((now-t.firstAt)/quickStep))
+	}
+	return allowed
 }
 
 // room returns how many more messages bridges may bring a consumer that has had some. Those that it
@@ -130,6 +145,9 @@ func (c *Consumer) countTrialMessage() {
 	if t.awaitsFirst {
 		t.awaitsFirst = false
 		t.began = now
+	}
+	if c.dispatched == 1 && !t.isSuspected {
+		t.atFirst = t.allowance(now)
 	}
 	if !t.limits {
 		t.found = max(t.found, c.dispatched-t.allowance(now))
