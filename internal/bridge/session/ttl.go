@@ -67,7 +67,7 @@ func (d *demandSub) leaveToRival(c network.Candidate) message.Decision {
 	case kind == message.TempQueue && (d.hasSaferRival(c) || d.requesterHasMoved(c)):
 		// The other subscription's paths can change without a new subscriber of the queue.
 		return message.RefusedUntil(message.OtherRoute, c.Now()+rivalCheck)
-	case kind != message.Queue, !d.session.comparesPaths():
+	case kind != message.Queue, d.session.table.Routed:
 	case c.Underway(), message.Visited(c.Message().BrokerPath, d.session.peer.ID):
 		// Message groups and replay have their own choice of the path.
 	case d.hasSaferRival(c):
@@ -139,7 +139,7 @@ func (d *demandSub) consumersBroker() message.BrokerID {
 // hops, it would come back to a broker that it has visited, or a connector excludes it.
 func (d *demandSub) isTooLongFor(m *message.Message) bool {
 	s := d.session
-	if !s.comparesPaths() {
+	if s.table.Routed || (d.Dest.IsTemp() && !s.comparesPaths()) {
 		return d.outOfReach(m)
 	}
 	hops := message.Hops(m.BrokerPath, s.self.ID)
