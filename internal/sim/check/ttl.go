@@ -87,7 +87,11 @@ func (all directions) mustReach(from, consumer *sim.Node) bool {
 	return false
 }
 
-func (x direction) joinsHopwire() bool { return !x.from.IsActiveMQ() && !x.to.IsActiveMQ() }
+// joinsHopwire reports whether both ends are Hopwire brokers that have not been discarded.
+func (x direction) joinsHopwire() bool {
+	isHopwire := func(n *sim.Node) bool { return !n.IsActiveMQ() && !n.IsGone() }
+	return isHopwire(x.from) && isHopwire(x.to)
+}
 
 // followConsumers reports whether a queue's message must reach a consumer from wherever an earlier
 // consumer has left it. A messageTTL of 1 keeps every such message off its link.
