@@ -36,7 +36,7 @@ type directory struct {
 	count      int
 	lists      []unsentList
 	listsBegun uint64 // the latest listMark.Number
-	pausing    bool   // a slice has been sent within listPause
+	sliceUsed  int    // the sessions that have been listed since the current listPause began
 	// active is set once this broker or a neighbour has had a persistent session. Until then the
 	// directory costs a network nothing.
 	active bool
@@ -320,34 +320,37 @@ func (d *directory) beginList(l unsentList) {
 		return
 	}
 	d.lists = append(d.lists, l)
-	if !d.pausing {
-		d.sendSlice()
-	}
+	d.sendSlice()
 }
 
+// sendSlice lists as many sessions as the current slice has room for. A short list must not wait
+// for the pause after another neighbour's list: a broker's first subscription reaches the
+// neighbours in these lists, and they need its name by the time that it is confirmed.
 func (d *directory) sendSlice() {
 	t := d.t
-	room := listSlice
-	for room > 0 && len(d.lists) > 0 {
+	isPausing := d.sliceUsed > 0
+	for d.sliceUsed < listSlice && len(d.lists) > 0 {
 		l := &d.lists[0]
 		if !t.network.IsNeighbour(l.peer) {
 			d.lists = slices.Delete(d.lists, 0, 1)
 			continue
 		}
-		n := min(len(l.clientIDs), room)
+		n := min(len(l.clientIDs), listSlice-d.sliceUsed)
 		for _, id := range l.clientIDs[:n] {
 			d.listSession(l.peer, t.byClientID[id])
 		}
-		room -= n
+		d.sliceUsed += n
 		l.clientIDs = l.clientIDs[n:]
 		if len(l.clientIDs) == 0 {
 			t.network.Tell(l.peer, note{List: &listMark{Ends: true}}.encode())
 			d.lists = slices.Delete(d.lists, 0, 1)
 		}
 	}
-	d.pausing = room < listSlice
-	if d.pausing {
-		t.rt.After(listPause, d.sendSlice)
+	if !isPausing && d.sliceUsed > 0 {
+		t.rt.After(listPause, func() {
+			d.sliceUsed = 0
+			d.sendSlice()
+		})
 	}
 }
 
