@@ -84,7 +84,9 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	if k.Trial {
 		k.Excess = int(max(0, c.dispatched-c.trial.allowance(now)))
 		// The second spare message makes up for the one that a new bridge has not sent.
-		k.Room = min(k.Room+1, int(c.trial.room(now, c.dispatched)))
+		allowed := c.trial.room(now, c.dispatched)
+		k.Room = min(k.Room+1, int(allowed))
+		k.ForJob = max(0, k.Room-int(max(0, allowed-c.trial.extraForJob(now))))
 		k.Free = min(k.Free, k.Room)
 		k.PerHour = 0
 	}

@@ -108,12 +108,20 @@ func (t *trial) allowance(now time.Duration) int64 {
 	if t.awaitsFirst {
 		return 1
 	}
+	return t.usualAllowance(now) + t.extraForJob(now)
+}
+
+func (t *trial) usualAllowance(now time.Duration) int64 {
 	age := now - t.began
-	allowed := 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
-	if t.atFirst > 0 {
-		return max(allowed, t.atFirst+int64((now-t.firstAt)/quickStep))
+	return 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
+}
+
+// extraForJob returns the part of the allowance that only spares a job a long pause.
+func (t *trial) extraForJob(now time.Duration) int64 {
+	if t.atFirst == 0 {
+		return 0
 	}
-	return allowed
+	return max(0, t.atFirst+int64((now-t.firstAt)/quickStep)-t.usualAllowance(now))
 }
 
 // room returns how many more messages bridges may bring a consumer that has had some. Those that it

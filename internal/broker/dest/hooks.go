@@ -156,6 +156,7 @@ type Capacity struct {
 	Room    int   // that, and a spare message so that it need not wait for a bridge
 	Trial   bool  // it may live for one message, and Free and Room allow for that
 	Excess  int   // the messages that it has had beyond what its trial allows
+	ForJob  int   // the part of Room that its trial allows only in case that it is a job
 	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
 	Dry     bool  // it takes none of the pending messages
 	Asked   bool  // its last pull has found nothing, so it wants a message even if it is not Free

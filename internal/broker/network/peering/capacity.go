@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/base/loop"
@@ -148,9 +149,9 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	case d.Gone:
 		report(network.CapacityReport{Room: blindRoom})
 	case q.Broker == p.rt.ID && q.Offer:
-		report(p.localOffer(d))
+		report(p.localOffer(d, p.hasRival(d, from, q)))
 	case q.Broker == p.rt.ID:
-		r := p.localCapacity(d)
+		r := p.localCapacity(d, p.hasRival(d, from, q))
 		r.Has = q.Message != "" && p.stillHas(d, q.Message)
 		report(r)
 	case q.Broker == p.beyond && q.Offer:
@@ -176,6 +177,26 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	}
 }
 
+// hasRival reports whether a query comes from a broker whose own consumers take any message.
+func (p *Peering) hasRival(d *dest.Destination, from message.BrokerID,
+	q network.CapacityQuery) bool {
+	s := p.state.Get(d).pools[from]
+	takesAll := func(x poolMember) bool { return x.sub.Selectors == noSelector }
+	return q.Hops == 0 && s != nil && slices.ContainsFunc(s.subs, takesAll)
+}
+
+// capacityOf returns what a consumer can take from a broker. A job that ends at a pause leaves no
+// message behind on a broker with a rival, so such a broker need not send more to spare it pauses.
+func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capacity {
+	k := c.Capacity(d)
+	if hasRival && k.ForJob > 0 {
+		k.Room -= k.ForJob
+		k.Free = min(k.Free, k.Room)
+		k.Starved = k.Starved && k.Room > 0
+	}
+	return k
+}
+
 // localCapacity returns the room and the rate of a queue's local consumers. Between two consumers
 // there is none, and the next will be on trial.
 //
@@ -183,12 +204,12 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 // the message groups exclude all of them, and they must not block the messages that it could take.
 // They are then added to the room instead, which doubles the room with each report until the
 // consumer has work.
-func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) {
+func (p *Peering) localCapacity(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
 	starved := false
 	var spare, excess int
 	r.Trial = true
 	for _, c := range d.Consumers {
-		k := c.Capacity(d)
+		k := capacityOf(c, d, hasRival)
 		r.Room += k.Room
 		spare += k.Room - k.Free
 		excess += k.Excess

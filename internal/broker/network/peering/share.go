@@ -292,7 +292,7 @@ func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
 // localOffer returns the offer of a queue's local consumers. A large prefetch counts as 1, because
 // the consumer that has it may select none of the messages that would come; a fast one is served by
 // its rate.
-func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
+func (p *Peering) localOffer(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
 	o := &r.Offer
 	o.Way = wayThrough(d)
 	if d.Queue.Suspended() {
@@ -301,7 +301,7 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 	var selectors, ofBusy []string
 	busyRoom := 0
 	for _, c := range d.Consumers {
-		k := c.Capacity(d)
+		k := capacityOf(c, d, hasRival)
 		if p.isBlocked(c) { // it is busy, whatever is left of its prefetch
 			k.Free = 0
 			k.Asked = false
