@@ -145,7 +145,10 @@ func (c *Conn) writeNow(p []byte) int {
 }
 
 // canOffer reports whether offer can write anything.
-func (c *Conn) canOffer() bool { return c.below == nil && c.socket().raw.available() }
+func (c *Conn) canOffer() bool {
+	mayBlock := c.tls != nil && !c.tls.records.collects
+	return c.below == nil && !mayBlock && c.socket().raw.available()
+}
 
 // offer is writeNow for a connection that may have TLS. If sent is false, some of the n bytes are
 // encrypted and wait for secured.flush.

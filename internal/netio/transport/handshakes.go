@@ -173,7 +173,7 @@ func (h *pendingHandshake) run(ctx context.Context) *Conn {
 	h.releaseProcessor()
 	if err == nil && hs.remove(h) {
 		_ = socket.SetReadDeadline(time.Time{})
-		s.records.established = true
+		s.records.collects = true
 		return c
 	}
 	hs.mu.Lock()

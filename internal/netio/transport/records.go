@@ -27,8 +27,8 @@ type recordSocket struct {
 	*Conn
 	buffered bool // Read must not touch the socket; owned by the reader
 	// pending is set during the handshake of an accepted connection.
-	pending     atomic.Pointer[pendingHandshake]
-	established bool // the handshake has ended
+	pending  atomic.Pointer[pendingHandshake]
+	collects bool // the handshake has ended, and no other can follow
 
 	sending sync.Mutex // held by whoever writes to the socket; it guards the next two fields
 	armed   time.Time  // see Conn.writeBlocking
@@ -49,7 +49,7 @@ func (r *recordSocket) Read(p []byte) (int, error) {
 }
 
 func (r *recordSocket) Write(p []byte) (int, error) {
-	if !r.established {
+	if !r.collects {
 		return r.writeHandshake(p)
 	}
 	if err := r.collect(p); err != nil {

@@ -1,10 +1,13 @@
 package transport
 
 import (
+	"crypto/tls"
 	"errors"
 	"io"
+	"net"
 	"testing"
 
+	"hopwire/internal/netio/tlsconfig"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 )
@@ -71,4 +74,27 @@ func TestAPeerThatReadsNothingCannotBlockOrPileUpTheRecordsOfTLSItself(t *testin
 	if !errors.Is(err, errUnreadRecords) {
 		t.Error(err)
 	}
+}
+
+func TestAClientThatMayRenegotiateSendsEachRecordAtOnce(t *testing.T) {
+	port := listenTLS(t, "")
+	config := port.ca.ClientConfig()
+	config.ServerName = "127.0.0.1"
+	config.Renegotiation = tls.RenegotiateOnceAsClient
+	socket := Wrap(must.Get(net.Dial("tcp", port.Addr().String()))(t), Options{})
+	client := must.Get(Secure(t.Context(), socket, &tlsconfig.Handshake{Config: config}))(t)
+	defer client.Close()
+	server := next(t, port.accepted)
+	defer server.Close()
+	if client.canOffer() {
+		t.Error("a flush may write, although the write can block")
+	}
+	// A sender holds this lock while it waits for the end of a renegotiation.
+	client.tls.records.sending.Lock()
+	defer client.tls.records.sending.Unlock()
+	must.Get(client.tls.Conn.Write([]byte("x")))(t)
+	if client.tls.records.unsent != nil {
+		t.Fatal("the record waits for the sender")
+	}
+	must.Get(io.ReadFull(server, make([]byte, 1)))(t)
 }

@@ -96,8 +96,10 @@ func (s *secured) flush() error {
 // Close never blocks. It sends close_notify if the socket takes it at once, because ActiveMQ logs a
 // warning without it.
 func (s *secured) Close() error {
-	_ = s.Conn.Close() // it may be closed already
-	_ = s.records.Close()
+	if s.records.collects { // otherwise close_notify could block
+		_ = s.Conn.Close()
+	}
+	_ = s.records.Close() // it may be closed already
 	return nil
 }
 
@@ -137,7 +139,8 @@ func Secure(ctx context.Context, socket *Conn, h *tlsconfig.Handshake) (*Conn, e
 		socket.Close()
 		return nil, s.explain(err)
 	}
-	s.records.established = true
+	// A renegotiation writes from inside Read, and waits for the answer, so its records cannot wait.
+	s.records.collects = h.Config.Renegotiation == tls.RenegotiateNever
 	return s.conn(), nil
 }
 
