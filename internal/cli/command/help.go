@@ -267,8 +267,9 @@ the image's five ports. The arguments "activemq console" are accepted, and "hopw
 that command instead.`,
 	"dead-letters": `Reads each queue, and counts its messages by their original destination and
 their property dlqDeliveryFailureCause. Words with a digit count as equal, and are shown as #.
-Without a name, it reads every dead letter queue that has messages. Without --all-brokers, it exits
-with 1 if no such queue exists, not even an empty one. To retry one group:
+Without a name, it reads every dead letter queue that has messages. It exits with 1 if the broker
+has no dead letter queue at all, except with --all-brokers. An empty queue is no error. To retry
+one group:
 
     hopwire retry ActiveMQ.DLQ --group ID`,
 	"disconnect": `The client's unacknowledged messages return to their queues, and its open
