@@ -111,7 +111,7 @@ func chart(title string, panels []panel) string {
 		for _, b := range p.bars {
 			y += line
 			length, colour := max(1, int(longest*b.value/most)), "#8c959f"
-			if b.name == "Hopwire" || strings.HasSuffix(b.name, "× Hopwire") {
+			if strings.Contains(b.name, "Hopwire") {
 				colour = "#2f81f7"
 			}
 			fmt.Fprintf(&body, `<text x="%d" y="%d">%s</text>`, x, y, html.EscapeString(b.name))
