@@ -104,9 +104,9 @@ func (in *Ingress) passesQuota(d *dest.Destination, m *message.Message) bool {
 }
 
 // awaitsOnlyPeers reports whether a queue has a consumer, and all its messages are in flight to
-// peers. As for topics, forwards may then take it to twice its limit.
+// peers, or wait behind those. As for topics, forwards may then take it to twice its limit.
 func awaitsOnlyPeers(d *dest.Destination, q *dest.Quota) bool {
-	if len(d.Consumers) == 0 || d.Queue.Pending() > 0 {
+	if len(d.Consumers) == 0 || (d.Queue.Pending() > 0 && !isPendingForBridges(d)) {
 		return false
 	}
 	isForwarded := true
@@ -115,6 +115,21 @@ func awaitsOnlyPeers(d *dest.Destination, q *dest.Quota) bool {
 		isForwarded = isForwarded && byBridge
 	})
 	return isForwarded && hasRoomForForwards(d, q)
+}
+
+// isPendingForBridges reports whether messages are in flight while a local consumer is idle,
+// because a bridge owns the group of the oldest pending message.
+func isPendingForBridges(d *dest.Destination) (isForBridge bool) {
+	isIdleConsumer := func(c *queue.Cursor) bool { return !c.Network && c.IsIdle() }
+	if d.Queue.Pending() == d.Queue.Len() || !slices.ContainsFunc(d.Queue.Cursors(), isIdleConsumer) {
+		return false
+	}
+	d.Queue.EachPending(func(e *queue.Entry) bool {
+		owner := d.Queue.GroupOwner(e.Message.GroupID)
+		isForBridge = owner != nil && owner.Network
+		return false
+	})
+	return isForBridge
 }
 
 // hasRoomForForwards reports whether a queue's quota is below twice its limit. The largest message
