@@ -104,6 +104,8 @@ type Monitor struct {
 	settling  bool
 	mesh      *mesh // nil without Extras.Roaming
 	consumers map[place]*sim.Client
+	// forwardedTo has the broker to which each destination has last forwarded a message.
+	forwardedTo map[place]*sim.Node
 	// marks is the mesh for judging redelivered flags. A broker with roamingClients sets those even if
 	// no subscriber moves. It is nil if there is no such broker.
 	marks *mesh
@@ -111,7 +113,8 @@ type Monitor struct {
 
 // Watch starts checking a world's guarantees.
 func Watch(w *sim.World, extras Extras) *Monitor {
-	m := &Monitor{w: w, consumers: map[place]*sim.Client{}, allowed: Allowances{}}
+	m := &Monitor{w: w, consumers: map[place]*sim.Client{},
+		forwardedTo: map[place]*sim.Node{}, allowed: Allowances{}}
 	x := baseChecker{m}
 	if extras.Roaming || slices.ContainsFunc(w.Nodes(), (*sim.Node).Roams) {
 		m.marks = newMesh(x)
@@ -137,6 +140,9 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	if extras.Thrifty > 0 {
 		m.checkers = append(m.checkers, newWasteChecker(x, extras.Thrifty))
 	}
+	w.Ledger().OnCross(func(x sim.Crossing) {
+		m.forwardedTo[place{x.From, x.Message.Destination}] = x.To
+	})
 	for _, c := range m.checkers {
 		w.Ledger().OnCross(c.crossed)
 		w.Ledger().OnDeliver(c.delivered)

@@ -53,6 +53,7 @@ type backlog struct {
 	inFlight int
 	blocked  int // sends that wait to enter the queue
 	waits    []message.Reason
+	next     *sim.Node // the broker to which the queue has last forwarded a message, or nil
 }
 
 // Settle runs the second phase, after the faults have ended. All messages must arrive, first at
@@ -170,8 +171,9 @@ func (m *Monitor) remaining() (backlogs []backlog, other string) {
 		}
 		for _, d := range status.Destinations {
 			if d.Name.Kind == message.Queue && d.Size > 0 {
-				backlogs = append(backlogs, backlog{place: place{n, d.Name}, size: d.Size,
-					inFlight: d.InFlight, blocked: d.Parked, waits: d.Waits})
+				at := place{n, d.Name}
+				backlogs = append(backlogs, backlog{place: at, size: d.Size, inFlight: d.InFlight,
+					blocked: d.Parked, waits: d.Waits, next: m.forwardedTo[at]})
 			}
 			if d.Scheduled > 0 {
 				other = fmt.Sprintf("messages to %s stay scheduled on %s: %v", d.Name, n.Name(), d.Waits)
@@ -292,13 +294,32 @@ func (b backlog) isBlockedByPeers(all []backlog) bool {
 	for _, x := range all {
 		switch {
 		case x.dest != b.dest:
-		case x.isAllInFlight(): // even if it is full: queues that only wait for each other are stuck
+		case x.isAllInFlight():
 			unexplained += x.inFlight
+			if x.passesOnBlock(all) { // Queues that only wait for each other are stuck.
+				unexplained -= x.blocked
+			}
 		case x.isFull():
 			unexplained -= x.blocked
 		}
 	}
 	return b.isAllInFlight() && unexplained <= 0
+}
+
+// passesOnBlock reports whether a backlog begins a chain of full queues, each of which forwards to
+// the next, and the last of which keeps messages for another reason.
+func (b backlog) passesOnBlock(all []backlog) bool {
+	for range all {
+		if !b.isFull() || !b.isAllInFlight() {
+			return b.isFull()
+		}
+		i := slices.IndexFunc(all, func(x backlog) bool { return x.place == place{b.next, b.dest} })
+		if i < 0 {
+			return false
+		}
+		b = all[i]
+	}
+	return false
 }
 
 func (b backlog) isAllInFlight() bool { return b.size == int64(b.inFlight) }

@@ -16,6 +16,11 @@ func TestOnlyForwardsThatAFullQueueBlocksMayStay(t *testing.T) {
 			waits: []message.Reason{message.DestinationFull}}
 	}
 	third := backlog{place: place{&sim.Node{}, queue}, size: 1, inFlight: 1}
+	relay := func(from, to place) backlog {
+		x := full(from, 9, 3)
+		x.next = to.node
+		return x
+	}
 	for name, c := range map[string]struct {
 		inFlight int
 		others   []backlog
@@ -28,6 +33,11 @@ func TestOnlyForwardsThatAFullQueueBlocksMayStay(t *testing.T) {
 		"the peer is not full":  {3, []backlog{{place: peer, size: 9, blocked: 3}}, false},
 		"another queue is full": {3, []backlog{full(otherQueue, 0, 3)}, false},
 		"both wait":             {3, []backlog{full(peer, 9, 3)}, false},
+
+		"the peer is blocked too": {3, []backlog{relay(peer, third.place), full(third.place, 0, 9)},
+			true},
+		"two wait for each other beside a full queue": {3, []backlog{relay(peer, third.place),
+			relay(third.place, peer), full(place{&sim.Node{}, queue}, 0, 15)}, false},
 	} {
 		b := backlog{place: here, size: 3, inFlight: c.inFlight}
 		if got := b.isBlockedByPeers(append(c.others, b)); got != c.mayStay {
