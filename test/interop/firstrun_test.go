@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,6 +18,12 @@ import (
 )
 
 func TestABrokerStartsFromABrokerURI(t *testing.T) {
+	// If the tests run under nohup, the broker would ignore SIGHUP too. A child process does not
+	// inherit that while its parent handles the signal.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+
 	d := newDesk(t)
 	port := broker.FreePort(t)
 	s := d.start("broker:(" + tcp(port) + ")/uri?persistent=false").says("msg=ready")
