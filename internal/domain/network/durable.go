@@ -49,7 +49,12 @@ type SubscriberSum uint64
 
 // SumOf returns the sum of some subscriptions. A part counts as the subscription that it is for.
 // The part of an MQTT subscription has only the filter in its name, so the QoS does not count.
-func SumOf(keys []DurableKey) (sum SubscriberSum) {
+func SumOf(keys []DurableKey) SubscriberSum { return RunningSums(keys)[len(keys)] }
+
+// RunningSums returns a list whose element i is SumOf the first i subscriptions.
+func RunningSums(keys []DurableKey) []SubscriberSum {
+	var sum SubscriberSum
+	sums := make([]SubscriberSum, 1, len(keys)+1)
 	seen := make(map[DurableKey]bool, len(keys))
 	for _, k := range keys {
 		if numbered, isPart := strings.CutPrefix(k.Name, PartPrefix); isPart {
@@ -64,8 +69,9 @@ func SumOf(keys []DurableKey) (sum SubscriberSum) {
 			hash := sha256.Sum256([]byte(k.ClientID + "\x00" + k.Name))
 			sum += SubscriberSum(binary.BigEndian.Uint64(hash[:]))
 		}
+		sums = append(sums, sum)
 	}
-	return sum
+	return sums
 }
 
 // BridgeClientID is the client id of a network durable, CONNECTOR_PEER_inbound_BROKER, in parts.

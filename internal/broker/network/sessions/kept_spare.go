@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -158,12 +159,13 @@ func (d *directory) isGone(peer message.BrokerID) bool {
 // needsOf returns the network durable subscriptions toward a neighbour whose subscribers are all
 // listed and have all moved, with what those need.
 func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
-	subscribers := map[message.Destination][]network.DurableKey{}
+	subscribers := map[message.Destination][]listedSubscriber{}
 	byTopic := map[message.Destination]need{}
 	for _, of := range []*directory{d, d.sibling} {
 		for topic, listings := range of.listingsByTopic(peer) {
 			for _, l := range listings {
-				subscribers[topic] = append(subscribers[topic], of.subscriberOf(l))
+				subscribers[topic] = append(subscribers[topic],
+					listedSubscriber{of.subscriberOf(l), l.Subscribed})
 				byTopic[topic] = max(byTopic[topic], of.needOf(l))
 			}
 		}
@@ -173,14 +175,42 @@ func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 		if n == needsAll {
 			continue
 		}
-		sum := network.SumOf(subscribers[topic])
+		sums := d.expectedSums(peer, subscribers[topic])
 		for _, kept := range d.t.dests.NetworkDurablesOn(topic) {
-			if m := &kept.Metadata; m.Peer == peer && kept.Dest.Name == topic && m.Members == sum {
+			m := &kept.Metadata
+			if m.Peer == peer && kept.Dest.Name == topic && slices.Contains(sums, m.Members) {
 				needs[kept] = n
 			}
 		}
 	}
 	return needs
+}
+
+// listedSubscriber is a durable subscription on a neighbour, and when it was made.
+type listedSubscriber struct {
+	key        network.DurableKey
+	subscribed roaming.Stamp
+}
+
+// expectedSums returns the values of DurableMetadata.Members which show that the directory lacks
+// none of the subscribers that the bridge to a neighbour knew.
+func (d *directory) expectedSums(peer message.BrokerID,
+	listed []listedSubscriber) []network.SubscriberSum {
+	slices.SortFunc(listed, func(a, b listedSubscriber) int {
+		return cmp.Or(cmp.Compare(a.subscribed, b.subscribed),
+			cmp.Compare(a.key.ClientID, b.key.ClientID), cmp.Compare(a.key.Name, b.key.Name))
+	})
+	keys := make([]network.DurableKey, len(listed))
+	for i, l := range listed {
+		keys[i] = l.key
+	}
+	sums := network.RunningSums(keys)
+	if !d.isGone(peer) {
+		return sums[len(keys):]
+	}
+	// The bridge may have been down while the neighbour listed its latest subscribers over the link
+	// in the other direction. A retired neighbour will never tell the bridge about them.
+	return sums[1:]
 }
 
 // listingsByTopic returns the listings of a neighbour if that is absent, and else none.
