@@ -110,6 +110,9 @@ type listing struct {
 	Forgotten bool `json:"forgotten,omitempty"`
 
 	peer message.BrokerID
+	// heardAt is when this broker first heard of the subscription, on its monotonic clock. It is 0 if
+	// that was in an earlier run.
+	heardAt time.Duration
 	// leftAt is when this broker heard of Left, in ms since the epoch, or 0 if that was in an earlier
 	// run or with the first news of the subscription.
 	leftAt int64
@@ -497,7 +500,7 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 			return
 		}
 		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
-			Listed: n.Holds.listed(), peer: peer}
+			Listed: n.Holds.listed(), peer: peer, heardAt: d.t.rt.Mono()}
 		d.add(l)
 		d.putListing(l)
 	}

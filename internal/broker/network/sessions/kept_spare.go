@@ -165,7 +165,7 @@ func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 		for topic, listings := range of.listingsByTopic(peer) {
 			for _, l := range listings {
 				subscribers[topic] = append(subscribers[topic],
-					listedSubscriber{of.subscriberOf(l), l.Subscribed})
+					listedSubscriber{of.subscriberOf(l), l.heardAt})
 				byTopic[topic] = max(byTopic[topic], of.needOf(l))
 			}
 		}
@@ -186,10 +186,10 @@ func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 	return needs
 }
 
-// listedSubscriber is a durable subscription on a neighbour, and when it was made.
+// listedSubscriber is a durable subscription on a neighbour, and the heardAt of its listing.
 type listedSubscriber struct {
-	key        network.DurableKey
-	subscribed roaming.Stamp
+	key     network.DurableKey
+	heardAt time.Duration
 }
 
 // expectedSums returns the values of DurableMetadata.Members which show that the directory lacks
@@ -197,7 +197,7 @@ type listedSubscriber struct {
 func (d *directory) expectedSums(peer message.BrokerID,
 	listed []listedSubscriber) []network.SubscriberSum {
 	slices.SortFunc(listed, func(a, b listedSubscriber) int {
-		return cmp.Or(cmp.Compare(a.subscribed, b.subscribed),
+		return cmp.Or(cmp.Compare(a.heardAt, b.heardAt),
 			cmp.Compare(a.key.ClientID, b.key.ClientID), cmp.Compare(a.key.Name, b.key.Name))
 	})
 	keys := make([]network.DurableKey, len(listed))
