@@ -346,7 +346,7 @@ func (g gathering) classify(b backlog) Kind {
 	}
 	reachable := g.survey(b.dest)
 	switch {
-	case reachable[b.node.Name()] && !barred:
+	case reachable[b.node.Name()] && !barred && !g.isFullOfUnreachable(b, links):
 		return Stuck
 	case !reachable[b.node.Name()] && g.Connected:
 		return NoRoute
@@ -357,6 +357,23 @@ func (g gathering) classify(b backlog) Kind {
 		return Stranded
 	}
 	return ""
+}
+
+// isFullOfUnreachable reports whether a queue is full of messages that the TTLs keep from the
+// consumers. With replay, two such queues can block each other's forwards, and then no message
+// shows the TTL as its reason. The result is false while any message with a path is undelivered.
+func (g gathering) isFullOfUnreachable(b backlog, links directions) bool {
+	var unreachable int64
+	for _, h := range g.w.Ledger().Order {
+		switch {
+		case h.Dest != b.dest || !missing(h):
+		case g.survey(b.dest)[h.At.Name()] || links.mustReach(h.At, g.At):
+			return false
+		case slices.Contains(h.Visited, b.node):
+			unreachable++
+		}
+	}
+	return b.isFull() && b.isAllInFlight() && unreachable >= b.size
 }
 
 // Reachable maps each broker's name to whether messages sent there reach a certain consumer.
