@@ -2,6 +2,7 @@ package tlsconfig
 
 import (
 	"crypto/tls"
+	"slices"
 	"sync"
 )
 
@@ -27,8 +28,23 @@ func (t *Tickets) Server(c *Credentials, o Options, peerIP string) *Handshake {
 		t.credentials = c
 		t.keys = &tls.Config{}
 	}
-	h.Config.SessionTicketsDisabled = false
 	h.Config.WrapSession = t.keys.EncryptTicket
 	h.Config.UnwrapSession = t.keys.DecryptTicket
+	h.Config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		h.Config.SessionTicketsDisabled = !takesTicket(hello) // the Config is this connection's own
+		return h.Config, nil
+	}
 	return h
+}
+
+// statusRequestV2 is the extension of RFC 6961. Java's clients send it, and OpenSSL does not.
+const statusRequestV2 = 17
+
+// takesTicket reports whether a ticket is certain to do a client no harm. With TLS 1.3, the ticket
+// follows the handshake. A client that uses OpenSSL from two threads, as stomp.py does, then reads
+// the ticket while it writes its first frame, and can lose that frame. Any other client that is
+// not recognised as Java only makes a full handshake each time.
+func takesTicket(hello *tls.ClientHelloInfo) bool {
+	return !slices.Contains(hello.SupportedVersions, tls.VersionTLS13) ||
+		slices.Contains(hello.Extensions, statusRequestV2)
 }

@@ -228,21 +228,29 @@ func (p *tlsPort) resumes(config *tls.Config) bool {
 }
 
 func TestASessionIsResumedUntilTheCredentialsChange(t *testing.T) {
-	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
-		keys := &changingKeys{}
-		p := listenTLS(t, "", func(l *Listener) {
-			keys.Store(l.handshakes.keys.Credentials())
-			l.handshakes.keys = keys
-		})
-		config := p.ca.ClientConfig()
-		config.MaxVersion = version
-		config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-		got := []bool{p.resumes(config), p.resumes(config)}
-		keys.Store(new(*keys.Load()))
-		got = append(got, p.resumes(config), p.resumes(config))
-		if !slices.Equal(got, []bool{false, true, false, true}) {
-			t.Errorf("%s: resumed %v", tls.VersionName(version), got)
-		}
+	keys := &changingKeys{}
+	p := listenTLS(t, "", func(l *Listener) {
+		keys.Store(l.handshakes.keys.Credentials())
+		l.handshakes.keys = keys
+	})
+	config := p.ca.ClientConfig()
+	config.MaxVersion = tls.VersionTLS12
+	config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+	got := []bool{p.resumes(config), p.resumes(config)}
+	keys.Store(new(*keys.Load()))
+	got = append(got, p.resumes(config), p.resumes(config))
+	if !slices.Equal(got, []bool{false, true, false, true}) {
+		t.Errorf("resumed %v", got)
+	}
+}
+
+func TestAClientThatIsNotJavaGetsNoTicketAfterTheHandshake(t *testing.T) {
+	p := listenTLS(t, "")
+	config := p.ca.ClientConfig()
+	config.MinVersion = tls.VersionTLS13
+	config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+	if p.resumes(config) || p.resumes(config) {
+		t.Error("a session was resumed")
 	}
 }
 
@@ -250,6 +258,7 @@ func TestAListenerThatAsksForCertificatesResumesNoSession(t *testing.T) {
 	for _, option := range []string{"transport.needClientAuth=true", "transport.wantClientAuth=true"} {
 		p := listenTLS(t, option)
 		config := p.ca.ClientConfig(p.ca.Issue("CN=alice"))
+		config.MaxVersion = tls.VersionTLS12 // with which this client would get a ticket
 		config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 		p.resumes(config) // would fetch a ticket
 		if p.resumes(config) {
