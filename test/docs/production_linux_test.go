@@ -220,10 +220,12 @@ func (o *operator) runPrograms() {
 		awaitGreetings(t, 0, func() string { return o.shell(asAdmin + "hopwire status --json") })
 	}
 	// On a broker's own machine, stomp.py would first dial loopback without TLS. The message that it
-	// leaves in place of the earlier one must be text for the next program.
+	// leaves in place of the earlier one must be text for the next program. stomp.py prints a warning
+	// if the broker closes without TLS's close_notify, which happens when both close at once.
 	o.prints(`cd prod/applications; . ./env.sh; hopwire send greetings earlier
 		nsenter --net --uts --target "$(cat /mnt/hosts/mq1.pid)" python3 hello.py; node hello.mjs
-		hopwire consumer greetings --messageCount 1`, `earlier\nhello from Python\n.*hello from Node`)
+		hopwire consumer greetings --messageCount 1`,
+		`earlier\n(EOF occurred in violation of protocol [^\n]*\n)?hello from Python\n.*hello from Node`)
 	o.shell("! grep 'plain text' /mnt/hosts/mq1.log")
 	need.Mosquitto(t, "mosquitto_pub")
 	o.shell(`for host in mq1 mq2 mq3; do mosquitto_pub -h $host -p 8883 -u app -t t -m hello -q 1 \
