@@ -249,7 +249,8 @@ func TestAClientThatIsNotJavaGetsNoTicketAfterTheHandshake(t *testing.T) {
 	config := p.ca.ClientConfig()
 	config.MinVersion = tls.VersionTLS13
 	config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-	if p.resumes(config) || p.resumes(config) {
+	p.resumes(config) // the first connection would get the ticket
+	if p.resumes(config) {
 		t.Error("a session was resumed")
 	}
 }
