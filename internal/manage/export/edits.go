@@ -2,6 +2,7 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/search"
 )
 
@@ -32,9 +34,7 @@ func (e *editedLine) copyScalars() error {
 	if x.PropertyTypes == nil {
 		x.PropertyTypes = map[string]string{}
 	}
-	if err := e.sortOutHeaders(); err != nil {
-		return err
-	}
+	e.sortOutHeaders()
 	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
 		text, _, err := scalarOf(e.Headers[name])
 		if err != nil {
@@ -56,27 +56,49 @@ func (e *editedLine) copyScalars() error {
 }
 
 // sortOutHeaders corrects the case of the headers' names, and makes a property of each entry that
-// is no JMS header. Spring, Camel and STOMP call every property a header.
-func (e *editedLine) sortOutHeaders() error {
-	known := allHeaders(&client.Message{}, nil)
+// is no JMS header. Spring, Camel and STOMP call every property a header. No such entry is an
+// error, because scripts have always been able to send files that contain them.
+func (e *editedLine) sortOutHeaders() {
 	if e.Properties == nil {
 		e.Properties = map[string]json.RawMessage{}
 	}
 	for _, written := range slices.Sorted(maps.Keys(e.Headers)) {
-		to, name := e.Properties, written
-		for _, h := range known {
-			if strings.EqualFold(h[0], written) {
-				to, name = e.Headers, h[0]
-			}
-		}
 		value := e.Headers[written]
-		delete(e.Headers, written)
-		if other, has := to[name]; has && !bytes.Equal(other, value) {
-			return fmt.Errorf(`%.80s has two different values; remove %.80s from "headers"`, name, written)
+		text, javaType, err := scalarOf(value)
+		name, isHeader := headerName(written)
+		if err != nil || (isHeader && name == written) {
+			continue // the caller checks these entries
 		}
-		to[name] = value
+		delete(e.Headers, written)
+		other, hasOther := e.Headers[name]
+		if isHeader && (!hasOther || bytes.Equal(other, value)) && isValidHeader(name, text) {
+			e.Headers[name] = value
+			continue
+		}
+		if _, has := e.Properties[written]; has {
+			continue
+		}
+		e.Properties[written] = value
+		if _, err := message.ParseScalar(cmp.Or(e.PropertyTypes[written], javaType), text); err != nil {
+			e.PropertyTypes[written] = "string"
+		}
 	}
-	return nil
+}
+
+// headerName returns the right spelling of a JMS header's name, which may be written in any case.
+func headerName(written string) (name string, isHeader bool) {
+	for _, h := range allHeaders(&client.Message{}, nil) {
+		if strings.EqualFold(h[0], written) {
+			return h[0], true
+		}
+	}
+	return "", false
+}
+
+// isValidHeader reports whether the JMS header with this name can have this value.
+func isValidHeader(name, text string) bool {
+	trial := Outgoing{Message: client.NewEmpty()}
+	return trial.setHeader(name, map[string]string{name: text}) == nil
 }
 
 // scalarOf returns the text of a JSON value, and the Java type that fits it.

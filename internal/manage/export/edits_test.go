@@ -104,20 +104,27 @@ func TestABadFileIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestNoEntryOfTheHeadersIsDropped(t *testing.T) {
-	m := must.Get(Parse("file", []byte(`{"headers":{"JMSCorrelationId":"c1","customer":"ann","n":2,
-		"JMSMessageID":"ID:1"},"text":"1"}`)))(t)[0].Message
-	got := m.CorrelationID
-	for _, p := range must.Get(m.Properties())(t) {
-		got += fmt.Sprintf(" %s=%T:%[2]v", p.Key, p.Value)
-	}
-	if want := "c1 customer=string:ann n=int32:2"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	for _, line := range []string{`{"headers":{"a":"1"},"properties":{"a":"2"}}`,
-		`{"headers":{"JMSType":"1","JMSTYPE":"2"}}`, `{"headers":{"JMSType":"1","jmstype":"2"}}`} {
-		if _, err := Parse("file", []byte(line)); !strings.Contains(fmt.Sprint(err), "two different") {
-			t.Errorf("%s: %v, want an error about two values", line, err)
+// 0.7.0 sent each of these lines, so none may be refused.
+func TestEntriesOfTheHeadersAreAppliedAndNeverRefused(t *testing.T) {
+	for entries, want := range map[string]string{
+		`"JMSCorrelationId":"c1","customer":"ann","n":2,"JMSMessageID":"ID:1"}`: "c1" +
+			" customer=string:ann n=int32:2",
+		`"JMSCorrelationID":"1","jmscorrelationid":"1"}`: "1",
+		`"JMSCorrelationID":"1","JMSCORRELATIONID":"2"}`: "1 JMSCORRELATIONID=string:2",
+		`"JMSCorrelationId":"1","jmscorrelationid":"2"}`: "1 jmscorrelationid=string:2",
+		`"jmspriority":"high"}`:                          " jmspriority=string:high",
+		`"n":99999999999999999999}`:                      " n=string:99999999999999999999",
+		`"n":"two"},"propertyTypes":{"n":"int"}`:         " n=string:two",
+		`"a":"1"},"properties":{"a":"2"}`:                " a=string:2",
+	} {
+		line := `{"text":"1","headers":{` + entries + `}`
+		m := must.Get(Parse("file", []byte(line)))(t)[0].Message
+		got := m.CorrelationID
+		for _, p := range must.Get(m.Properties())(t) {
+			got += fmt.Sprintf(" %s=%T:%[2]v", p.Key, p.Value)
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
 	}
 }
