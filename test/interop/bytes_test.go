@@ -19,7 +19,8 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// tap is a TCP relay that records the traffic to (up) and from (down) the broker.
+// tap is a TCP relay that records the traffic to (up) and from (down) the broker. It records
+// bytes before it passes them on, so a message that has arrived is also in the record.
 type tap struct {
 	listen   net.Listener
 	mu       sync.Mutex
@@ -49,10 +50,10 @@ func newTap(t *testing.T, b *broker.Broker) (p *tap, url string) {
 		}
 		defer far.Close()
 		relays.Go(func() {
-			_, _ = io.Copy(io.MultiWriter(near, p.keep(&p.down)), far) // until either side closes
+			_, _ = io.Copy(io.MultiWriter(p.keep(&p.down), near), far) // until either side closes
 			near.Close()
 		})
-		_, _ = io.Copy(io.MultiWriter(far, p.keep(&p.up)), near) // until either side closes
+		_, _ = io.Copy(io.MultiWriter(p.keep(&p.up), far), near) // until either side closes
 	})
 	t.Cleanup(func() { l.Close(); relays.Wait() })
 	return p, "tcp://" + l.Addr().String() + plain
