@@ -50,7 +50,7 @@ func newOperator(t *testing.T, kind string) (o *operator, entered bool) {
 		o.page += read(t, page)
 	}
 	prepareNetwork(t)
-	o.buildPackage("0.8.0", "/mnt/bin/hopwire")
+	o.buildPackage("0.9.0", "/mnt/bin/hopwire")
 	for _, name := range hostNames[:3] {
 		startHost(t, name)
 	}

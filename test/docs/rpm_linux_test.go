@@ -52,15 +52,15 @@ func TestAnRPMIsDowngradedAndTakenBackIfItsBrokerFails(t *testing.T) {
 		chmod +x /mnt/old/broken
 		ssh mq1 "echo '%%_dbpath /var/lib/rpm' | sudo install -D /dev/stdin /etc/rpm/macros"`, old))
 	for version, executable := range map[string]string{released.LastVersion: "/mnt/old/hopwire",
-		"0.8.0": "/mnt/bin/hopwire", "9.0.0": "/mnt/old/broken"} {
+		"0.9.0": "/mnt/bin/hopwire", "9.0.0": "/mnt/old/broken"} {
 		runScript(t, rpmScript, version, executable, o.dir, filepath.Join(root, "packaging"))
 	}
 	const status = "ssh mq1 sudo hopwire status"
-	o.shell("hopwire deploy --package 0.8.0.rpm prod;" + asApplication + "hopwire send ledger kept")
+	o.shell("hopwire deploy --package 0.9.0.rpm prod;" + asApplication + "hopwire send ledger kept")
 	o.prints("hopwire deploy --package "+released.LastVersion+".rpm prod;"+status,
 		"1 restarted.*broker mq1  "+released.LastVersion)
-	o.prints("hopwire deploy --rollback prod;"+status, "1 restarted.*broker mq1  0.8.0")
+	o.prints("hopwire deploy --rollback prod;"+status, "1 restarted.*broker mq1  0.9.0")
 	o.prints("! hopwire deploy --package 9.0.0.rpm prod", "the previous files are back on mq1")
-	o.prints("ssh mq1 sudo rpm -q hopwire;"+status, "hopwire-0.8.0.*broker mq1  0.8.0")
+	o.prints("ssh mq1 sudo rpm -q hopwire;"+status, "hopwire-0.9.0.*broker mq1  0.9.0")
 	o.prints(asApplication+"hopwire consumer ledger --messageCount 1", "kept")
 }

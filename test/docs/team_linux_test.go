@@ -169,8 +169,8 @@ func (o *operator) downgrade() {
 	versions := `for host in mq1 mq2 mq3; do ssh $host sudo hopwire status --json; done |
 		grep -o '^    "version": .*' | uniq -c`
 	o.prints(versions, `^ *3 +"version": "`+version+`",\n$`)
-	o.prints("hopwire deploy --rollback prod", "installs hopwire 0.8.0 in place of.*3 restarted")
-	o.prints(versions, `^ *3 +"version": "0.8.0",\n$`)
+	o.prints("hopwire deploy --rollback prod", "installs hopwire 0.9.0 in place of.*3 restarted")
+	o.prints(versions, `^ *3 +"version": "0.9.0",\n$`)
 }
 
 func (o *operator) loseTheFolder() {

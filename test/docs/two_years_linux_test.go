@@ -60,8 +60,8 @@ func followTwoYears(t *testing.T, kind, version, commit string, teamwork func(*o
 	o.prints("hopwire deploy prod", "created prod/shared.*, 0 restarted")
 	o.prints("hopwire deploy prod", unchanged)
 	o.section("Upgrade")
-	o.prints(asAdmin+"hopwire status --json", `"version": "0.8.0`)
-	o.prints("hopwire deploy --package hopwire_0.8.0_amd64.deb prod", unchanged)
+	o.prints(asAdmin+"hopwire status --json", `"version": "0.9.0`)
+	o.prints("hopwire deploy --package hopwire_0.9.0_amd64.deb prod", unchanged)
 	if teamwork != nil {
 		teamwork(o)
 	}

@@ -350,7 +350,7 @@ has not seen, the command refuses to overwrite it. A DIR of Hopwire 0.6.0 gets a
 
     hopwire deploy --dry-run prod
     hopwire deploy --skip mq2 prod                         while mq2 is down
-    hopwire deploy --package hopwire_0.8.0_amd64.deb prod  install, upgrade or downgrade
+    hopwire deploy --package hopwire_0.9.0_amd64.deb prod  install, upgrade or downgrade
     hopwire deploy --history prod                          who has deployed what, and when
     hopwire deploy --rollback prod                         return to the previous deployment
     hopwire deploy --fetch prod                            take over a colleague's change

@@ -14,11 +14,11 @@ import (
 
 // The last release, and the one before it.
 const (
-	LastVersion = "0.7.0"
-	LastCommit  = "f616abbc1b9b11f077c5243064cb00cf346f812c"
+	LastVersion = "0.8.0"
+	LastCommit  = "7a44ae854b8023cec15d0239e2cb11a3a7eac293"
 
-	PreviousVersion = "0.6.0"
-	PreviousCommit  = Commit060
+	PreviousVersion = "0.7.0"
+	PreviousCommit  = "f616abbc1b9b11f077c5243064cb00cf346f812c"
 )
 
 // Commit060 is release 0.6.0, the last without deployment records and without --all-brokers.
