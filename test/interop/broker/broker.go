@@ -25,7 +25,7 @@ import (
 // Kind is a broker implementation.
 type Kind int
 
-// The kinds of broker: Debian's ActiveMQ 5.17.2, the hopwire binary of this tree, ActiveMQ 6.3.1,
+// The kinds of broker: Debian's ActiveMQ 5.17.2, the hopwire binary of this tree, ActiveMQ 6.3.3,
 // and the hopwire binary that $HOPWIRE_BASE names, to compare this tree with.
 const (
 	ActiveMQ Kind = iota

@@ -10,8 +10,20 @@
   <packaging>pom</packaging>
   <properties>
     <activemq.version>6.3.3</activemq.version>
+    <!-- Of the command and the login modules, which work on the newer broker. -->
+    <launcher.version>6.3.1</launcher.version>
   </properties>
   <dependencies>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-broker</artifactId>
+      <version>${activemq.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-client</artifactId>
+      <version>${activemq.version}</version>
+    </dependency>
     <dependency>
       <groupId>org.apache.activemq</groupId>
       <artifactId>activemq-kahadb-store</artifactId>
@@ -30,12 +42,12 @@
     <dependency>
       <groupId>org.apache.activemq</groupId>
       <artifactId>activemq-console</artifactId>
-      <version>${activemq.version}</version>
+      <version>${launcher.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.activemq</groupId>
       <artifactId>activemq-jaas</artifactId>
-      <version>${activemq.version}</version>
+      <version>${launcher.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.activemq</groupId>
