@@ -22,6 +22,7 @@ const (
 	subscriptionRequest = requestPrefix + "Subscription"
 	resetProperty       = "ActiveMQ.Statistics.Broker.Reset"
 	endWithNullFlag     = "ActiveMQ.Statistics.Destination.List.End.With.Null"
+	firstTimestampFlag  = "ActiveMQ.Statistics.Destination.Include.First.Message.Timestamp"
 )
 
 // listSlice is how many destinations an answer examines before it yields the loop.
@@ -119,26 +120,26 @@ func (p *Plugin) replyForDestinations(to *dest.Destination, request *message.Mes
 		pattern, endWithNull = cut, true
 	}
 	wanted := message.Destination{Kind: to.Name.Kind, Name: pattern}
+	l := &listing{p: p, to: to, request: request, wanted: wanted, endWithNull: endWithNull}
+	_, l.withTimestamp = request.Property(firstTimestampFlag)
 	if wanted.IsPattern() || wanted.IsComposite() {
-		(&listing{p: p, to: to, request: request, wanted: wanted, endWithNull: endWithNull}).run()
-		return
-	}
-	if d := p.host.Dests.Find(wanted); d != nil && d != to {
-		p.reply(request, p.ofDestination(d))
-	}
-	if endWithNull {
-		p.reply(request, nil)
+		l.run()
+	} else if d := p.host.Dests.Find(wanted); d != nil && d != to {
+		l.replyFor(d, l.end)
+	} else {
+		l.end()
 	}
 }
 
-// listing answers a request for a wildcard, in slices.
+// listing answers a request for destinations. It examines those of a wildcard in slices.
 type listing struct {
-	p           *Plugin
-	to          *dest.Destination // of the request
-	request     *message.Message
-	wanted      message.Destination
-	endWithNull bool
-	next        store.DestID
+	p             *Plugin
+	to            *dest.Destination // of the request
+	request       *message.Message
+	wanted        message.Destination
+	endWithNull   bool
+	withTimestamp bool
+	next          store.DestID
 }
 
 func (l *listing) run() {
@@ -146,15 +147,43 @@ func (l *listing) run() {
 	rest := h.Dests.From(l.next)
 	for _, d := range slices.Clone(rest[:min(listSlice, len(rest))]) {
 		l.next = d.ID + 1
-		if d != l.to && d.Durable == nil && !d.Gone && policy.Matches(l.wanted, d.Name) {
-			l.p.reply(l.request, l.p.ofDestination(d))
+		if d == l.to || d.Durable != nil || d.Gone || !policy.Matches(l.wanted, d.Name) {
+			continue
 		}
+		if l.withTimestamp { // the reply may have to wait for the store
+			l.replyFor(d, func() { h.Soon(l.run) })
+			return
+		}
+		l.replyFor(d, func() {})
 	}
 	switch {
 	case h.Stopping():
 	case len(h.Dests.From(l.next)) > 0:
 		h.Soon(l.run)
-	case l.endWithNull:
+	default:
+		l.end()
+	}
+}
+
+// replyFor sends the reply for one destination, and then calls done.
+func (l *listing) replyFor(d *dest.Destination, done func()) {
+	values := l.p.ofDestination(d)
+	send := func(firstMs int64) {
+		if firstMs != noMessage {
+			values = append(values, message.Property{Name: "firstMessageTimestamp", Value: firstMs})
+		}
+		l.p.reply(l.request, values)
+		done()
+	}
+	if l.withTimestamp {
+		l.p.readFirstTimestamp(d, send)
+	} else {
+		send(noMessage)
+	}
+}
+
+func (l *listing) end() {
+	if l.endWithNull {
 		l.p.reply(l.request, nil)
 	}
 }
