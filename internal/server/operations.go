@@ -195,6 +195,7 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 		return out, err
 	}
 	out.Action, out.Limit = action, r.Limit
+	out.IncludeDelivered = r.IncludeDelivered
 	if r.Action == operate.Move || r.Action == operate.Copy {
 		out.To, err = parseSingleName(r.To)
 	}

@@ -190,6 +190,8 @@
 //	make a q.orders · delete a q.orders · pauseQueue a q.orders [off]
 //	transfer a q.orders topic://T
 //	    Acts like hopwire move, and prints the result when the move has ended.
+//	purge a q.orders
+//	    Acts like the purge of the queue's MBean, and prints the result.
 //	unsubscribe b as CB1 durable=name [tries]
 //	    With tries, the command does nothing if the broker is down or refuses.
 //	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME

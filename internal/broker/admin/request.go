@@ -38,6 +38,9 @@ type Request struct {
 	// Skip is how many selected messages are passed over first, and Limit how many are handled
 	// after that. A Limit of 0 means all.
 	Skip, Limit int64
+	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers have received
+	// and not acknowledged. Move and Retry ignore it, because such a message would be processed twice.
+	IncludeDelivered bool
 
 	By string
 	// Visit gets each message of the action List, and must not modify it. It returns false to end
@@ -110,6 +113,27 @@ func (r *Request) selectsAll() bool {
 func (r *Request) selects(e *queue.Entry) bool {
 	return (r.IDs == nil || r.IDs[e.Message.ID.String()]) && (r.Selector == nil ||
 		r.Selector.Matches(message.View{Message: e.Message, Redelivery: e.RedeliveryCount()}))
+}
+
+// appliesToHeld reports whether the action applies to an entry although somebody holds it.
+func (r *Request) appliesToHeld(e *queue.Entry) bool {
+	if !r.IncludeDelivered {
+		return false
+	}
+	_, byConsumer := e.Owner.(dest.Consumer)
+	_, byTransaction := e.Owner.(dest.Transaction)
+	isAcknowledged := e.Tx != nil // in a transaction that has not ended
+	switch r.Action {
+	case Delete:
+		// The delivery stays in the consumer's window. The consumer ignores the acknowledgement, as it
+		// does for a queue that was removed.
+		return byConsumer && !isAcknowledged
+	case Copy:
+		// A copy changes nothing in the source, but must not reveal an uncommitted send.
+		return !byTransaction || isAcknowledged
+	case Move, Retry, List:
+	}
+	return false
 }
 
 // source returns the queue that the request is for, or nil.

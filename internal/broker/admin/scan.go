@@ -205,7 +205,7 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 	case s.Action == List:
 		s.satisfied = !s.Visit(Listed{e.Message, e.RedeliveryCount(), state})
 		return nil, !s.satisfied
-	case state != Pending:
+	case state != Pending && !s.appliesToHeld(e):
 		s.out.add(state)
 		return nil, false
 	case s.Action == Delete:

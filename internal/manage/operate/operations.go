@@ -194,6 +194,9 @@ type MessageRequest struct {
 	IDs      []string `json:"ids,omitempty"`
 	Limit    int64    `json:"limit,omitempty"` // at most this many; 0 is all
 	MessageFilter
+	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers hold, as
+	// ActiveMQ's MBeans do. The JSON API cannot set it.
+	IncludeDelivered bool `json:"-"`
 }
 
 // Applied is the progress or the result of a MessageRequest.

@@ -80,6 +80,7 @@ var verbs = map[string]func(*Script, line) error{
 	"pause":           (*Script).pause,
 	"pauseQueue":      (*Script).pauseQueue,
 	"pool":            (*Script).pool,
+	"purge":           (*Script).purge,
 	"rate":            (*Script).rate,
 	"receive":         (*Script).receive,
 	"reconfigure":     (*Script).reconfigure,

@@ -20,16 +20,7 @@ const (
 )
 
 var queueOperations = slices.Concat(
-	action(func(d destination, _ arguments) error {
-		_, err := d.v.ops.Purge(d.v.ctx, d.Name)
-		return err
-	}, "purge()"),
-	action(func(d destination, a arguments) (err error) {
-		if a.number("max") > 0 { // for the model, 0 means all
-			_, err = onMatching(operate.Delete)(d, a)
-		}
-		return err
-	}, "purge(max long)"),
+	action(purge, "purge()", "purge(max long)"),
 	op(onOne(operate.Delete), "removeMessage(messageId)"),
 	op(onOne(operate.Move), "moveMessageTo(messageId, destinationName)"),
 	op(onOne(operate.Copy), "copyMessageTo(messageId, destinationName)"),
@@ -47,26 +38,44 @@ var queueOperations = slices.Concat(
 		"resume()"),
 )
 
-// apply returns the number of messages to which the action was applied.
-func (d destination) apply(action operate.Action, a arguments, ids []string) (int, error) {
+func (d destination) apply(action operate.Action, a arguments, ids []string,
+) (operate.Applied, error) {
 	applied, err := d.v.ops.Apply(d.v.ctx, operate.MessageRequest{Action: action, Queue: d.Name,
 		To: a.text("destinationName"), Selector: a.text("selector"), IDs: ids,
-		Limit: max(0, a.number("max"))}, nil)
+		Limit: max(0, a.number("max")), IncludeDelivered: true}, nil)
 	if err != nil {
-		return 0, err
+		return operate.Applied{}, err
 	}
-	return int(applied.Done), nil
+	return *applied, nil
+}
+
+// purge returns no count, so it fails if it could remove none of the queue's messages.
+func purge(d destination, a arguments) error {
+	if _, hasLimit := a["max"]; hasLimit && a.number("max") <= 0 { // for the model, 0 means all
+		return nil
+	}
+	r, err := d.apply(operate.Delete, a, nil)
+	forwarded := r.InFlight + r.InDoubt
+	if err != nil || r.Done > 0 || r.Transacted+forwarded == 0 {
+		return err
+	}
+	return message.Errorf(message.IllegalState, "no message of %s was removed: transactions hold %d,"+
+		" and %d are on their way to another broker; hopwire explain %s names their holders", d.Name,
+		r.Transacted, forwarded, d.PhysicalName)
 }
 
 func onOne(action operate.Action) func(destination, arguments) (bool, error) {
 	return func(d destination, a arguments) (bool, error) {
-		n, err := d.apply(action, a, []string{a.text("messageId")})
-		return n > 0, ignoreNotFound(err)
+		applied, err := d.apply(action, a, []string{a.text("messageId")})
+		return applied.Done > 0, ignoreNotFound(err)
 	}
 }
 
 func onMatching(action operate.Action) func(destination, arguments) (int, error) {
-	return func(d destination, a arguments) (int, error) { return d.apply(action, a, nil) }
+	return func(d destination, a arguments) (int, error) {
+		applied, err := d.apply(action, a, nil)
+		return int(applied.Done), err
+	}
 }
 
 var browseOperations = slices.Concat(
