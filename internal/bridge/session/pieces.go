@@ -169,19 +169,22 @@ func (l *piecedLink) holdsBack(dest message.Destination) bool {
 
 // sendPiece passes the next piece of the crossing message to the link. After the last piece, it
 // passes on the held commands, except those that have to wait for the next large message.
-func (l *piecedLink) sendPiece() {
+// It returns the size of the piece.
+func (l *piecedLink) sendPiece() (bytes int) {
 	m := l.crossing
 	size := max(1, l.ForwardBudget()/2)
-	if rest := m.Content[l.sentBytes:]; len(rest) > size {
+	rest := m.Content[l.sentBytes:]
+	if len(rest) > size {
 		l.Link.Forward(&message.Piece{Header: message.Header{CommandID: m.CommandID}, Data: rest[:size]})
 		l.sentBytes += size
-		return
+		return size
 	}
 	for _, c := range l.finish() {
 		if !l.hold(c) {
 			l.release(c)
 		}
 	}
+	return len(rest)
 }
 
 // finish sends the crossing message with the rest of its body, and returns the held commands.

@@ -41,7 +41,7 @@ type demandSub struct {
 	dirty       bool        // it is in Session.dirty
 	awaitsRoom  bool        // it is in a list of Session.turns, or is a follower
 	place       topicPlace
-	filledAt    uint64 // the value of turns.fills when it last filled the link, or 0
+	share       share
 	rates       rates
 	taken       int64
 	drainTimer  loop.Timer

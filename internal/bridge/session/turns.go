@@ -9,10 +9,9 @@ import (
 )
 
 // A link takes only a few messages at a time (Link.MayForward), so its subscriptions compete.
-// When there is room again, the subscription that has filled the link least recently goes first.
-// Backlogs thus take turns, and a reply or a message of a quiet queue goes before all backlogs.
-// Related topic subscriptions are the exception; see topic_order.go. A large message that crosses
-// in pieces (pieces.go) gets every second turn.
+// When there is room again, the subscription that has had the smallest share goes first (shares.go).
+// Backlogs thus get equal numbers of bytes, and a reply or a message of a quiet queue goes before
+// all backlogs. Related topic subscriptions are the exception; see topic_order.go.
 //
 // Advisories do not compete. They carry the demand, and commands that are sent later rely on
 // following them, so only Link.Room holds them back.
@@ -24,16 +23,13 @@ const maxBurstBytes = 2 << 20
 
 // turns holds the subscriptions that wait for room on the link.
 type turns struct {
-	waiting    []*demandSub // by filledAt, and then in order of arrival
+	waiting    []*demandSub // by share.nextTurn, and then in order of arrival
 	advisories []*demandSub
 	// behindPieces are the subscriptions whose next message would have to wait for a large one.
 	behindPieces []*demandSub
-	isPieceDue   bool   // a subscription has filled the link since the last piece
-	fills        uint64 // how often a subscription has filled the link
-	burstBytes   int64  // the part of maxBurstBytes that is used
-	// newcomerFilled means that the last subscription to fill the link had never done so before.
-	newcomerFilled bool
-	suspended      bool // see flushTopics
+	shares       shares
+	burstBytes   int64 // the part of maxBurstBytes that is used
+	suspended    bool  // see flushTopics
 }
 
 // takesTurns reports whether the subscription's messages count against Link.MayForward.
@@ -64,12 +60,11 @@ func (d *demandSub) transmit(m *message.Message) (hasRoom bool) {
 	if d.mayBurst() && (!link.MayForward() || link.holdsBack(d.Dest)) {
 		t.burstBytes += m.Size()
 	}
+	largeBefore := link.largeCount
 	link.Forward(m)
+	t.shares.countMessage(d, m, link.largeCount > largeBefore)
 	if !d.awaitsRoom && !d.mayBurst() && (!link.MayForward() || link.holdsBack(d.Dest)) {
-		t.isPieceDue = true
-		t.newcomerFilled = d.filledAt == 0
-		t.fills++
-		d.filledAt = t.fills
+		t.shares.endTurn(d)
 		t.enqueue(d)
 	}
 	d.wakeFollowers()
@@ -88,6 +83,7 @@ func (d *demandSub) requestRoom() bool {
 		d.awaitsRoom = true
 		d.fallBehind()
 		t.behindPieces = append(t.behindPieces, d)
+		t.shares.addRival(d)
 		d.wakeFollowers()
 	case d.takesTurns():
 		if !d.mayBurst() && !link.MayForward() {
@@ -106,7 +102,7 @@ func (d *demandSub) requestRoom() bool {
 func (t *turns) enqueue(d *demandSub) {
 	d.awaitsRoom = true
 	d.fallBehind()
-	t.waiting = slices.Insert(t.waiting, t.firstAfter(d.filledAt), d)
+	t.waiting = slices.Insert(t.waiting, t.firstAfter(d.share.nextTurn), d)
 }
 
 // rejoin gives the subscriptions that have waited for a large message their places in the turns.
@@ -117,22 +113,39 @@ func (t *turns) rejoin() {
 	t.behindPieces = nil
 }
 
-// firstAfter returns the index of the first waiting subscription with a later filledAt.
-func (t *turns) firstAfter(filledAt uint64) int {
-	return sort.Search(len(t.waiting), func(i int) bool { return t.waiting[i].filledAt > filledAt })
+// firstAfter returns the index of the first waiting subscription whose turn is after a position.
+func (t *turns) firstAfter(position int64) int {
+	return sort.Search(len(t.waiting), func(i int) bool {
+		return t.waiting[i].share.nextTurn > position
+	})
 }
 
-// next removes the subscription whose turn it is.
-func (t *turns) next() *demandSub {
-	if i := t.firstAfter(0); t.newcomerFilled && i < len(t.waiting) {
+// next removes the subscription whose turn it is. It returns nil if the turn is that of a piece.
+func (t *turns) next(hasPiece bool) *demandSub {
+	i := 0
+	if t.shares.newcomerFilled {
 		// Large replies to ever new temporary queues would otherwise keep the link to themselves.
-		d := t.waiting[i]
-		t.waiting = slices.Delete(t.waiting, i, i+1)
-		return d
+		i = t.firstAfter(0)
 	}
-	d := t.waiting[0]
-	t.waiting[0] = nil
-	t.waiting = t.waiting[1:]
+	t.shares.yielding = 0
+	for i < len(t.waiting) && t.yieldsToRival(t.waiting[i]) {
+		t.shares.yielding++
+		i++
+	}
+	switch isNoneDue := i == len(t.waiting); {
+	case hasPiece && (isNoneDue || t.shares.nextPiece < t.waiting[i].share.nextTurn):
+		return nil
+	case isNoneDue: // The rival that has sent least is among the newcomers, or there are only those.
+		i = slices.IndexFunc(t.waiting, func(d *demandSub) bool { return !t.yieldsToRival(d) })
+	}
+	d := t.waiting[i]
+	if i == 0 {
+		t.waiting[0] = nil
+		t.waiting = t.waiting[1:]
+	} else {
+		t.waiting = slices.Delete(t.waiting, i, i+1)
+	}
+	t.shares.beginTurn(d)
 	return d
 }
 
@@ -161,19 +174,24 @@ func (s *Session) onRoom() {
 	s.reviewFollowers()
 	for served := 0; ; served++ {
 		hasWaiting := s.phase == Running && len(t.waiting) > 0
-		hasPiece := s.link.isCrossing()
-		switch {
-		case (!hasWaiting && !hasPiece) || !s.link.MayForward():
+		if (!hasWaiting && !s.link.isCrossing()) || !s.link.MayForward() {
 			return
-		case served == sliceSize:
+		}
+		if served == sliceSize {
 			s.group.env.Soon(s.onRoom)
 			return
-		case hasPiece && (!hasWaiting || t.isPieceDue):
-			t.isPieceDue = false
-			s.link.sendPiece()
-		default:
-			s.serve(t.next())
+		}
+		var d *demandSub
+		if hasWaiting {
+			d = t.next(s.link.isCrossing())
+		}
+		if d != nil {
+			s.serve(d)
+			d.share.isRival = d.share.isRival && d.awaitsRoom
 			s.reviewFollowers()
+		} else {
+			senders := max(s.link.largeCount, len(t.behindPieces)) + t.shares.yielding
+			t.shares.countPiece(s.link.sendPiece(), senders)
 		}
 	}
 }
