@@ -64,6 +64,9 @@ func (f Fingerprint) IsDerived() bool { return f&derivedBit != 0 }
 // OfSource returns the fingerprint for the source of a derived message.
 func (f Fingerprint) OfSource() Fingerprint { return sourceBits | Fingerprint(uint32(f)) }
 
+// OfOtherDelivery returns the fingerprint of a source, with the number of some other delivery.
+func (f Fingerprint) OfOtherDelivery() Fingerprint { return f ^ 1 }
+
 // IsSource reports whether f is a result of OfSource.
 func (f Fingerprint) IsSource() bool { return f&sourceBits == sourceBits }
 

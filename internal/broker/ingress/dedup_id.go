@@ -262,6 +262,10 @@ func (in *Ingress) checkSource(s *Send) {
 	}
 	first, found := in.knownIDs(d).FingerprintOf(x.source, in.windowStart(d))
 	if f := x.fingerprint.OfSource(); !found {
+		// A neighbour of 0.8.0 reports the other delivery only once, so this broker remembers it.
+		if x.hasOtherDelivery {
+			f = f.OfOtherDelivery()
+		}
 		in.rememberID(d, x.source, f, in.idTime())
 		in.storeNewestID(s, d, x.source, f)
 	} else if first != f {

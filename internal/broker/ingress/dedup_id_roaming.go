@@ -32,6 +32,8 @@ type question struct {
 	// isOutdated means that a broker that goes first has got the same id since it was asked.
 	isOutdated bool
 	isKnown    bool // a neighbour has the id, so the next question is about the fingerprint
+	// hasOtherDelivery means that a neighbour has had a send from another delivery of the source.
+	hasOtherDelivery bool
 }
 
 // asksAboutID reports whether a send's id may be on another broker. Those that this broker knows
@@ -80,14 +82,16 @@ func (s *Send) questionAbout(id audit.ID, f audit.Fingerprint) network.IDQuestio
 }
 
 // askAboutSources is checkSource for the neighbours' entries, because a message is often
-// redelivered to a consumer on another broker. It may call done before it returns.
+// redelivered to a consumer on another broker. A neighbour says whether it has had a send from
+// another delivery of the source. askAboutSources may call done before it returns.
 func (in *Ingress) askAboutSources(batch []*Send, done func()) {
 	var derived []*Send
 	var questions []network.IDQuestion
 	for _, s := range batch {
 		if s.identity.fingerprint.IsDerived() && !s.identity.isKnown {
 			derived = append(derived, s)
-			questions = append(questions, s.questionAbout(s.identity.source, 0))
+			f := s.identity.fingerprint.OfSource()
+			questions = append(questions, s.questionAbout(s.identity.source, f))
 		}
 	}
 	if len(derived) == 0 {
@@ -98,6 +102,7 @@ func (in *Ingress) askAboutSources(batch []*Send, done func()) {
 		for i, s := range derived {
 			if s.wait != nil && (answers.StoredBy[i] != "" || answers.Unsure[i]) {
 				s.markRedelivered()
+				s.identity.hasOtherDelivery = answers.StoredBy[i] != ""
 			}
 		}
 		done()
@@ -204,13 +209,17 @@ func askedID(s network.ClientSend) (audit.ID, audit.Fingerprint) {
 }
 
 // isRepeatOfOurs answers a neighbour's question about an id that this broker has. A question
-// without a fingerprint is only about the id.
+// without a fingerprint is only about the id. For a source, another delivery counts as a repeat.
 func (in *Ingress) isRepeatOfOurs(s network.ClientSend) bool {
 	id, f := askedID(s)
 	if f == 0 {
 		return true
 	}
 	d := in.dests.Find(s.Destination)
+	if f.IsSource() {
+		first, _ := in.knownIDs(d).FingerprintOf(id, in.windowStart(d))
+		return first != f
+	}
 	m := in.matchID(d, id, f)
 	if m.Verdict == audit.Repeat && f.IsDerived() {
 		in.setFingerprint(d, m.Key, f)
