@@ -3,6 +3,7 @@ package ingress
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/audit"
@@ -42,9 +43,12 @@ func (in *Ingress) fullDeadLetterQueue(s *Send) *dest.Destination {
 	return nil
 }
 
-// firstReuses is how many messages of a reuseSeries are kept even in a dead letter queue that is
-// half full. An operator then has examples to look at.
+// firstReuses is how many messages of a reuseSeries are kept even in a dead letter queue that has
+// no spare space. An operator then has examples to look at.
 const firstReuses = 3
+
+// reservedPercent is the part of a dead letter queue's own limit that is left to real dead letters.
+const reservedPercent = 10
 
 // reuseSeries counts the messages with a reused id that have arrived at one destination. It begins
 // again after a whole duplicateWindow without any.
@@ -64,13 +68,12 @@ func (in *Ingress) continueReuses(d *dest.Destination) *reuseSeries {
 }
 
 // hasSpareSpace reports whether the dead letter of a reused id may be kept although its sender does
-// not wait for space. The dead letter queue may grow until it holds as much as is still free within
-// each of its limits. The other half remains for real dead letters and for other senders.
-// One of the first messages of a series may take half of what is free, so it never fills a limit.
+// not wait for space. One of the first messages of a series may take half of what is free, so it
+// never fills a limit.
 func (in *Ingress) hasSpareSpace(l dest.DeadLetter, isAmongFirst bool) bool {
 	for _, name := range in.dests.Expand(l.From.Policy.DeadLetter.Target(l.From.Name, "")) {
 		dlq := in.dests.Find(name)
-		if dlq == nil || dlq.Queue == nil || !in.isHalfFull(dlq) {
+		if dlq == nil || dlq.Queue == nil || !in.lacksSpareSpace(dlq, l.Message.Size()) {
 			continue
 		}
 		if !isAmongFirst || !in.hasFree(dlq, 2*l.Message.Size()) {
@@ -92,9 +95,19 @@ func (in *Ingress) hasFree(dlq *dest.Destination, bytes int64) bool {
 	return !dlq.MemoryBeyond(-bytes)
 }
 
-func (in *Ingress) isHalfFull(dlq *dest.Destination) bool {
+// lacksSpareSpace reports whether a dead letter queue should not take a message with a reused id.
+// Of a limit that it shares with other queues, it may hold as much as is still free, so that it
+// never blocks their senders. It may fill its own limit except for reservedPercent.
+func (in *Ingress) lacksSpareSpace(dlq *dest.Destination, bytes int64) bool {
 	if in.rt.Persistent {
-		return dlq.StoredBytes() >= in.freeStoreBytes(dlq)
+		takesReserve := func(q *dest.Quota) bool {
+			used := q.UsedBytes()
+			// In the first half, even a message that is large for this limit is kept.
+			return !q.Shared() && used >= q.LimitBytes/2 &&
+				used+bytes > q.LimitBytes-q.LimitBytes/100*reservedPercent
+		}
+		return dlq.StoredBytes() >= in.freeSharedBytes(dlq) ||
+			slices.ContainsFunc(dlq.Quotas(), takesReserve)
 	}
 	// Without a store, the dead letters are in memory until they are spilled to the temp store.
 	temp := &in.dests.Temp
@@ -106,6 +119,15 @@ func (in *Ingress) isHalfFull(dlq *dest.Destination) bool {
 
 // freeStoreBytes returns how much a queue may still store before it reaches one of its limits.
 func (in *Ingress) freeStoreBytes(d *dest.Destination) int64 {
+	free := in.freeSharedBytes(d)
+	for _, q := range d.Quotas() {
+		free = min(free, q.LimitBytes-q.UsedBytes())
+	}
+	return free
+}
+
+// freeSharedBytes is freeStoreBytes for the limits that the queue shares with other queues.
+func (in *Ingress) freeSharedBytes(d *dest.Destination) int64 {
 	free := int64(math.MaxInt64)
 	space := in.journal.Storage().Space()
 	if space.FreeBytes >= 0 {
@@ -115,7 +137,9 @@ func (in *Ingress) freeStoreBytes(d *dest.Destination) int64 {
 		free = min(free, limit-space.UsedBytes-in.journal.PendingBytes())
 	}
 	for _, q := range d.Quotas() {
-		free = min(free, q.LimitBytes-q.UsedBytes())
+		if q.Shared() {
+			free = min(free, q.LimitBytes-q.UsedBytes())
+		}
 	}
 	return free
 }
@@ -141,7 +165,7 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 		// One member's dead letter must not use up the space for those of the later members.
 		if h != nil && !keepsAll && !isKept && !in.hasSpareSpace(l, series.kept < firstReuses) {
 			h = nil
-			result = " is dropped, because the dead letter queue has used half of its space"
+			result = " is dropped, because the dead letter queue has no spare space"
 		}
 		if h != nil {
 			h.Take(l)

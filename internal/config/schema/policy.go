@@ -284,8 +284,8 @@ var policyAttributes = []Attribute{
 		"count like a producer's").own(),
 	attr("sendReusedIdToDLQ", Bool, "", Supported, "what becomes of a message with a known id and a "+
 		"different body. With true, it is a dead letter, and its sender waits for space. With false, "+
-		"it is dropped like a repeat. If unset, it is a dead letter until the dead letter queue is "+
-		"half full; a destination's first three are kept even then, if they fit").own(),
+		"it is dropped like a repeat. If unset, it is a dead letter while the dead letter queue has "+
+		"spare space; a destination's first three are kept even after that, if they fit").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,

@@ -332,8 +332,8 @@ var discardReasons = []ReasonText{
 			` hopwire retry or move. If only its repeats differ, set sendReusedIdToDLQ="false"`,
 		"The id is within its [`duplicateWindow`](../messaging/duplicates.md#one-id-for-two-messages)," +
 			" but the body is different. The send is confirmed, and the message becomes a dead letter." +
-			" Once the dead letter queue is half full, all but a destination's first three such messages" +
-			" are dropped, unless you set `sendReusedIdToDLQ=\"true\"`."},
+			" Once the dead letter queue has no spare space, all but a destination's first three such" +
+			" messages are dropped, unless you set `sendReusedIdToDLQ=\"true\"`."},
 	{PendingLimit, "messages for a slow topic consumer were evicted",
 		"raise the limit of the pendingMessageLimitStrategy, or use a durable subscription",
 		"The `messageEvictionStrategy` chooses the messages. They go to the dead letter queue if its" +

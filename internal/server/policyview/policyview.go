@@ -131,7 +131,7 @@ func otherValues(e *policy.Entry) []value {
 		duration("duplicateWindow", e.DuplicateWindow).or(e.DuplicateWindow == 0, "off"),
 		{"duplicateIdProperty", e.DuplicateIDProperty},
 		flag("sendReusedIdToDLQ", e.ReusedIDs != policy.DropReusedIDs).
-			or(e.ReusedIDs == policy.KeepSomeReusedIDs, "until the dead letter queue is half full"),
+			or(e.ReusedIDs == policy.KeepSomeReusedIDs, "while the dead letter queue has spare space"),
 		flag("deliverCopiedIds", !e.ChecksCopiedIDs),
 		flag("enableAudit", e.EnableAudit),
 		number("maxProducersToAudit", e.MaxProducersToAudit),

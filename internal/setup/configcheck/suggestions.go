@@ -68,7 +68,7 @@ var suggestions = []struct {
 		true, func(_ *Report, n *topology.Node) bool { return !n.Policy.HasDuplicateWindow() }},
 	{Suggestion{Setting: "sendReusedIdToDLQ",
 		Edit:   `set sendReusedIdToDLQ="true" beside each duplicateWindow`,
-		Effect: "a different message with a known id is kept even if the dead letter queue is half full",
+		Effect: "a different message with a known id is kept even if the dead letter queue fills up",
 		Price:  "a producer whose repeats differ is blocked when that queue is full"},
 		false, anyWindow(func(e *policy.Entry) bool { return e.ReusedIDs == policy.KeepSomeReusedIDs })},
 	{Suggestion{Setting: "deliverCopiedIds",
