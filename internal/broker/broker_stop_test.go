@@ -678,3 +678,84 @@ func TestStopCountsTheSendsThatTheDiskCannotHold(t *testing.T) {
 		t.Errorf("of %d sends, %d are stored and %d counted as dropped", count, stored, dropped)
 	}
 }
+
+// beginGrace starts a grace period. The result becomes true when the period is over.
+func (h *testBroker) beginGrace() (isOver *bool) {
+	isOver = new(bool)
+	h.b.ServeThroughGrace(func() { *isOver = true })
+	h.run()
+	return isOver
+}
+
+func withGracePeriod(o *Options) { o.StopGracePeriod = 20 * time.Second }
+
+func TestOthersAreServedWhileAnIdleConsumerKeepsItsGracePeriod(t *testing.T) {
+	for _, job := range []time.Duration{0, 100 * time.Millisecond, 2 * time.Second} {
+		h, work := startBroker(t, nil, withGracePeriod), queueNamed("work")
+		idle := h.connect("idle", "idle", "", nil)
+		idle.consume("idle", queueQ)
+		idle.produce("idle", queueQ, 1)
+		isOver := h.beginGrace()
+		began := h.Mono()
+		worker := h.connect("worker", "worker", "", nil)
+		id := worker.consumeWith("worker", work, 1, "")
+		var lastDelivery time.Duration
+		for sent, done := int64(1), 0; !*isOver; sent++ {
+			worker.produce("worker", work, sent)
+			if len(worker.delivered) > done {
+				lastDelivery = h.Mono() - began
+				h.advance(job)
+				worker.ackAsync(id, work, worker.delivered[done], noTx)
+				done++
+			}
+			h.advance(2 * graceTick)
+		}
+		if took := h.Mono() - began; took < 20*time.Second || took > 21*time.Second {
+			t.Errorf("jobs of %s: the period has lasted %s", job, took)
+		}
+		// A job begins only if it can be expected to end before the stop.
+		if left := 20*time.Second - lastDelivery; left > 3*job+settleSilence ||
+			(job > settleSilence && left < job) {
+			t.Errorf("jobs of %s: the last one began %s before the end", job, left)
+		}
+	}
+}
+
+func TestAGracePeriodEndsWithTheWorkThatWasOpen(t *testing.T) {
+	h := startBroker(t, nil, withGracePeriod)
+	worker, sender := h.connect("c", "c", "", nil), h.connect("p", "p", "", nil)
+	id := worker.consumeWith("c", queueQ, 1, "")
+	sender.produce("p", queueQ, 1)
+	sender.produce("p", queueQ, 2)
+	isOver := h.beginGrace()
+	h.advance(12 * time.Second)
+	if *isOver {
+		t.Fatal("the period has ended during a job")
+	}
+	worker.ackAsync(id, queueQ, worker.delivered[0], noTx)
+	h.advance(graceTick)
+	if !*isOver {
+		t.Error("the period goes on after the job")
+	}
+	if len(worker.delivered) != 1 {
+		t.Errorf("the worker got %d jobs, although the stop would interrupt the second",
+			len(worker.delivered))
+	}
+}
+
+func TestAGracePeriodWaitsOnlyForTheTransactionsThatWereOpen(t *testing.T) {
+	h := startBroker(t, nil, withGracePeriod)
+	c := h.connect("c", "c", "", nil)
+	tx := c.begin("c", 1)
+	isOver := h.beginGrace()
+	h.advance(5 * time.Second)
+	if *isOver {
+		t.Fatal("the period has ended during a transaction")
+	}
+	c.begin("c", 2)
+	c.mustDo(&message.TransactionInfo{ID: tx, Type: message.CommitOnePhase})
+	h.advance(graceTick)
+	if !*isOver {
+		t.Error("the period waits for a later transaction")
+	}
+}

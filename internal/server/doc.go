@@ -23,7 +23,8 @@
 //
 // # Clean stop
 //
-// Each phase has its own timeout.
+// Each phase has its own timeout. The master of a group first spends its stopGracePeriod in full
+// service.
 //
 //  1. The listeners close.
 //  2. If there are links, the core finishes its client connections, and the bridges forward what is

@@ -59,6 +59,7 @@ const becomingSlave = "this broker is not the master any more"
 func (b *Broker) watch(ctx context.Context) {
 	var err error
 	var why, successor string
+	isPlanned := true
 	select {
 	case <-ctx.Done():
 		why = context.Cause(ctx).Error()
@@ -72,6 +73,7 @@ func (b *Broker) watch(ctx context.Context) {
 		successor = h.To
 		why = string(h.Cause) + ", so it hands over to " + successor
 		b.logHandOver(h)
+		isPlanned = false
 		b.loop.Post(b.core.DropGracePeriod)
 		b.lapses.noteOwnLoss(b.config, string(h.Cause))
 	case err = <-b.failed:
@@ -85,6 +87,9 @@ func (b *Broker) watch(ctx context.Context) {
 		why = err.Error()
 		b.log.Error("stopping", "why", why)
 	}
+	if err == nil && isPlanned && b.isReplicated() {
+		err = b.serveThroughGrace()
+	}
 	if err == nil {
 		why += b.describeDiscards()
 	}
@@ -97,6 +102,28 @@ func (b *Broker) watch(ctx context.Context) {
 		err = errors.New(err.Error()) // ErrLeaseLost would make the caller start it again
 	}
 	b.end(err)
+}
+
+// serveThroughGrace lets the master of a group serve all clients while some use their
+// stopGracePeriod, because no other member can serve them before it has stopped. The result is the
+// failure of a store that has ended the period early, or nil.
+func (b *Broker) serveThroughGrace() error {
+	if b.config.StopGracePeriod == 0 {
+		return nil
+	}
+	b.transferring.Store(true) // the stop is decided, so a transfer must be refused
+	done := make(chan struct{})
+	b.loop.Post(func() { b.core.ServeThroughGrace(func() { close(done) }) })
+	select {
+	case <-done:
+	case h := <-b.decidedHandOver(): // the master is too sick to serve anybody
+		b.logHandOver(h)
+	case err := <-b.failed:
+		b.log.Warn("the grace period ends early", "why", err.Error())
+		return err
+	case <-time.After(b.config.StopGracePeriod + phaseTimeout): // the next phase reports that
+	}
+	return nil
 }
 
 // end makes Wait return err.

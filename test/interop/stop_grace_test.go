@@ -1,11 +1,14 @@
 package interop
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/interop/membership"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/wait"
 )
 
@@ -33,5 +36,38 @@ func stopDuringAJob(t *testing.T, connectors ...broker.Connector) {
 	b.Restart()
 	if s := b.Queue("jobs"); s.Size != 0 || b.Queue("ActiveMQ.DLQ").Size != 0 {
 		t.Errorf("after the restart the job is back, or a dead letter: %+v", s)
+	}
+}
+
+func TestAMasterServesOtherClientsWhileOneUsesItsGracePeriod(t *testing.T) {
+	t.Parallel()
+	members := broker.StartRelayingGroup(t, broker.Options{Name: "group",
+		Attributes: `stopGracePeriod="600000"`})
+	address := must.Get(membership.View(t.Context(), members[0]))(t).Master
+	isMaster := func(b *broker.Broker) bool { return b.Member() == address }
+	master := members[slices.IndexFunc(members, isMaster)]
+	d := jms.Start(t, jms.V5)
+	holder := d.Connect(master.URL())
+	holder.Send("queue://held", 1, "job")
+	held := holder.Session(jms.Client).Consumer(jms.ConsumerOptions{Dest: "queue://held"})
+	held.Wait(1, wait.Timeout)
+
+	transferred := make(chan error)
+	go func() {
+		_, err := master.Members("transfer")
+		transferred <- err
+	}()
+	wait.For(t, wait.Timeout, "the transfer to begin", func() (string, bool) {
+		return master.Log(5), master.LogHas("handing over")
+	})
+	other := d.Connect(master.URL())
+	other.Send("queue://other", 100, "m{}")
+	other.Consumer("queue://other").Wait(100, wait.Timeout)
+
+	must.OK(t, held.Ack())
+	must.OK(t, <-transferred)
+	successor := members[slices.IndexFunc(members, func(b *broker.Broker) bool { return b != master })]
+	if left := d.Connect("failover:("+successor.URL()+")").Browse("queue://held", ""); len(left) > 0 {
+		t.Errorf("the job is back after the transfer: %v", left)
 	}
 }

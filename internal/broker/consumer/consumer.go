@@ -276,7 +276,7 @@ func (c *Consumer) cursorIndex(d *dest.Destination) int {
 
 // Gate implements queue.Subscriber.
 func (c *Consumer) Gate(time.Duration) message.Decision {
-	if c.window.Capacity() == 0 || c.awaitsAllowance() {
+	if c.window.Capacity() == 0 || c.awaitsAllowance() || !c.m.grace.admits(c) {
 		return message.RefusedUntilReady(c.CapacityReason())
 	}
 	if c.isolated() {
@@ -403,7 +403,8 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		}
 	}
 	c.notifyDispatched(d, m) // may deliver an advisory to this same consumer
-	return more && !c.awaitsAllowance() && !c.isolated() && c.socketHasRoom()
+	return more && !c.awaitsAllowance() && c.m.grace.admits(c) && !c.isolated() &&
+		c.socketHasRoom()
 }
 
 func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32) {
@@ -416,6 +417,9 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 			s.Detail = "redelivery " + strconv.Itoa(int(redelivery))
 		}
 		t.Finish(m, s)
+	}
+	if m.Body == message.BytesBody && !c.m.hasWarnedOfAMQP {
+		c.warnOfEncodedAMQP(from, m)
 	}
 	c.conn.Deliver(c.info.ID, from, c.withDeliveryID(m, from), redelivery)
 	switch p := c.pull; {

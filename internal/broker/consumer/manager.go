@@ -84,6 +84,9 @@ type Manager struct {
 	expendables  expendables
 	applications map[appKey]*application // nil until the first trial; see isolation.go
 
+	grace           *Grace // nil until the broker is about to stop
+	hasWarnedOfAMQP bool
+
 	view message.View // see selects
 }
 

@@ -168,6 +168,25 @@ func (s *Set) CommandIgnored(id message.TransactionID) {
 // Any reports whether the connection takes part in any transaction.
 func (s *Set) Any() bool { return len(s.open)+len(s.branches) > 0 }
 
+// HasBegunUpTo reports whether the connection takes part in a transaction that had begun when
+// Manager.Begun returned count.
+func (s *Set) HasBegunUpTo(count uint64) bool {
+	for _, tx := range s.open {
+		if tx.number <= count {
+			return true
+		}
+	}
+	for tx := range s.branches {
+		if tx.number <= count {
+			return true
+		}
+	}
+	return false
+}
+
+// Begun returns how many transactions have begun on the broker.
+func (m *Manager) Begun() uint64 { return m.begun }
+
 // MayFreeSpace reports whether ending one of the connection's transactions could free space.
 func (s *Set) MayFreeSpace() bool {
 	for _, tx := range s.open {

@@ -1,0 +1,88 @@
+package consumer
+
+import (
+	"time"
+
+	"hopwire/internal/broker/conn"
+)
+
+// Grace is the time before a stop in which consumers finish the messages that they have, while the
+// broker goes on serving all clients. A quick consumer notices nothing, because the stop itself
+// leaves it enough time. A slow one gets a further message only if the stop waits for another
+// client anyway, and if the message should be finished well before the deadline.
+type Grace struct {
+	m        *Manager
+	deadline time.Duration // monotonic
+	quick    time.Duration // how long the work of a quick consumer takes at most
+	// firstNew has the number of each connection's first delivery in the grace period.
+	firstNew map[*conn.Conn]uint64
+	// longestWait has the longest time for which a consumer was seen to acknowledge nothing. Only
+	// times of at least quick are recorded.
+	longestWait map[*Consumer]time.Duration
+	hasOldWork  bool // a client still has work from before the grace period
+}
+
+// BeginGrace begins a grace period. The caller calls Review often, and then stops the broker.
+func (m *Manager) BeginGrace(period, quick time.Duration) *Grace {
+	g := &Grace{m: m, deadline: m.rt.Mono() + period, quick: quick,
+		firstNew: map[*conn.Conn]uint64{}, longestWait: map[*Consumer]time.Duration{}}
+	for c := range m.sets {
+		g.firstNew[c] = c.NextDelivery()
+	}
+	m.grace = g
+	return g
+}
+
+// Review reports whether the grace period is over. sets are the consumers of all connections.
+// hasOldTransaction says that a transaction from before the period is still open.
+func (g *Grace) Review(sets []*Set, hasOldTransaction bool) (isOver bool) {
+	now := g.m.rt.Mono()
+	g.hasOldWork = hasOldTransaction
+	hasLongWork := false
+	for _, s := range sets {
+		for _, c := range s.order {
+			if !c.hasQueueMessageBefore(s.conn.NextDelivery()) {
+				continue
+			}
+			if waited := now - c.slow.lastAck; waited >= g.quick {
+				g.longestWait[c] = max(g.longestWait[c], waited)
+			}
+			g.hasOldWork = g.hasOldWork || c.hasQueueMessageBefore(g.firstNew[s.conn])
+			hasLongWork = hasLongWork || g.timeFor(c, c.window.Len()) > g.quick
+		}
+	}
+	for _, s := range sets {
+		for _, c := range s.order {
+			if c.window.Len() == 0 && g.timeFor(c, 1) > g.quick && g.admits(c) {
+				c.wakeQueues()
+			}
+		}
+	}
+	return now >= g.deadline || (!g.hasOldWork && !hasLongWork)
+}
+
+// hasQueueMessageBefore reports whether the consumer has yet to acknowledge a queue's message whose
+// delivery has a lower number.
+func (c *Consumer) hasQueueMessageBefore(number uint64) bool {
+	return c.browser == nil &&
+		c.window.Any(func(x *delivery) bool { return x.Ref != nil && x.Number < number })
+}
+
+// timeFor estimates how long a consumer needs for some messages. It is 0 if nothing is known.
+func (g *Grace) timeFor(c *Consumer, messages int) time.Duration {
+	each := g.longestWait[c]
+	if s := &c.speed; s.finished > 0 {
+		each = max(each, s.busy/time.Duration(s.finished))
+	}
+	return each * time.Duration(messages)
+}
+
+// admits reports whether a consumer may get another message. g is nil outside a grace period.
+func (g *Grace) admits(c *Consumer) bool {
+	if g == nil {
+		return true
+	}
+	needed := g.timeFor(c, c.window.Len()+1)
+	endsInTime := g.m.rt.Mono()+2*needed < g.deadline
+	return needed <= g.quick || (c.window.Len() == 0 && g.hasOldWork && endsInTime)
+}
