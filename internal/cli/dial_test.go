@@ -71,3 +71,32 @@ func TestWaitingForABrokerIsReported(t *testing.T) {
 	running[2].Wait()
 	inproc.Stop(t, b)
 }
+
+func TestSendEndsWhenItsLoginIsRefusedAtAReconnect(t *testing.T) {
+	t.Parallel()
+	at := fmt.Sprint("127.0.0.1:", broker.FreePort(t))
+	startWith := func(user string) *server.Broker {
+		return inproc.Start(t, `<broker xmlns="http://activemq.apache.org/schema/core"
+			persistent="false"><plugins><simpleAuthenticationPlugin><users>
+			<authenticationUser username="`+user+`" password="secret" groups="users"/>
+			</users></simpleAuthenticationPlugin></plugins>
+			<transportConnectors><transportConnector name="a" uri="tcp://`+at+`"/>
+			</transportConnectors></broker>`, server.Options{})
+	}
+	b := startWith("old")
+	login := []string{"--brokerUrl", "failover:(tcp://" + at + ")?maxReconnectDelay=50",
+		"--user", "old", "--password", "secret"}
+	var out, errs shared
+	ended := make(chan int)
+	go func() { // it waits for a reply that never comes
+		args := append([]string{"send", "Q", "x", "--reply", "--timeout", "0s"}, login...)
+		ended <- runMain(t, args, strings.NewReader(""), &out, &errs)
+	}()
+	expect(t, exitDone, `x`, append([]string{"consumer", "Q", "--messageCount", "1", "--wait", "0s"},
+		login...)...)
+	inproc.Stop(t, b)
+	startWith("new")
+	if code := <-ended; code == exitDone || !strings.Contains(errs.String(), "check --user") {
+		t.Errorf("send exits with %d: %s", code, &errs)
+	}
+}

@@ -137,9 +137,7 @@ func (o *operator) changeUsers() {
 	o.await(second+" orders.new x", "^sent")
 	o.shell(first + " orders.new x")
 	o.section("Remove the old user")
-	// If the broker removes the user between the login and the send, the command keeps reconnecting.
-	limited := strings.Replace(first, "hopwire send", "timeout 20 hopwire send", 1)
-	o.await(limited+" orders.new x", "password")
+	o.await(first+" orders.new x", "password")
 	o.shell(second + " orders.new x")
 }
 

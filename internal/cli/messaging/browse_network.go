@@ -22,6 +22,7 @@ import (
 	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/export"
 	"hopwire/internal/manage/operate"
@@ -261,9 +262,14 @@ func (m *managedBrowse) write(out io.Writer, broker string, line []byte) error {
 	for _, p := range x.Properties {
 		text.addProperty(p.Name, p.Value, p.IsString)
 	}
-	switch {
+	isNative := slices.ContainsFunc(x.Properties, func(p export.ShownProperty) bool {
+		return p.Name == codec.NativeProperty && p.Value == "true"
+	})
+	switch amqp := codec.SimpleBody(x.Bytes); {
 	case x.Text != nil:
 		text.add("body", "JMSText", terminal.Body(*x.Text, bodyIndent))
+	case isNative && amqp.Type() == codec.String:
+		text.add("body", "JMSBody", terminal.Body(string(amqp.Bytes()), bodyIndent))
 	case x.Bytes != nil && m.Grep != nil && utf8.Valid(x.Bytes):
 		text.add("body", "JMSBody", terminal.Body(strings.TrimSuffix(string(x.Bytes), "\n"), bodyIndent))
 	case x.Bytes != nil:

@@ -37,19 +37,26 @@ func printAsyncErrors(errOut io.Writer) func(error) {
 // dial connects to a broker. The returned function disconnects.
 func (f *tlsFlags) dial(ctx context.Context, uri, user, password, clientID string, errOut io.Writer,
 ) (*client.Conn, func(), error) {
-	return f.dialWithHandler(ctx, uri, user, password, clientID, errOut, printAsyncErrors(errOut))
+	return f.dialWithHandler(ctx, uri, user, password, clientID, errOut, printAsyncErrors(errOut), nil)
 }
 
-// dialWithHandler is dial with a handler for errors that the broker sends unrequested.
+// dialWithHandler is dial with a handler for errors that the broker sends unrequested. Unless
+// onRefusal is nil, it is called when a broker refuses the credentials at a reconnect.
 func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, clientID string,
-	errOut io.Writer, onError func(error),
+	errOut io.Writer, onError, onRefusal func(error),
 ) (*client.Conn, func(), error) {
 	withTLS, err := f.option(uri)
 	if err != nil {
 		return nil, nil, err
 	}
 	user, password = loginFor(uri, user, password)
-	w := &waitNotice{out: errOut}
+	w := &waitNotice{out: errOut, onRetry: func(err error) {
+		if refused, is := errors.AsType[*client.BrokerError](err); is && onRefusal != nil {
+			if hint := loginHint(refused, user, strings.Contains(uri, "ssl:")); hint != "" {
+				onRefusal(fmt.Errorf("%w%s", err, hint))
+			}
+		}
+	}}
 	options := append(w.options(), withTLS, client.WithErrorHandler(func(err error) {
 		if !errors.Is(err, client.ErrUnavailable) { // a lost connection fails the command anyway
 			onError(err)
@@ -114,7 +121,8 @@ const noticeDelay = 2 * time.Second
 
 // waitNotice prints to standard error when connecting takes long, and again when it succeeds.
 type waitNotice struct {
-	out io.Writer
+	out     io.Writer
+	onRetry func(error) // may be nil
 
 	mu      sync.Mutex
 	conn    *client.Conn
@@ -127,6 +135,9 @@ type waitNotice struct {
 func (w *waitNotice) options() []client.Option {
 	return []client.Option{
 		client.WithRetryHandler(func(err error) {
+			if w.onRetry != nil {
+				w.onRetry(err)
+			}
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.last = err

@@ -158,7 +158,7 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	conn, disconnect, err := c.dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, clientID, s.Err,
-		onError)
+		onError, nil)
 	if err != nil {
 		return err
 	}

@@ -50,11 +50,25 @@ func (c *Send) Run(ctx context.Context, s *command.Streams) error {
 	if err := c.resolve(ctx); err != nil {
 		return err
 	}
-	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, "", s.Err)
+	// A failover client would try a refused login for ever, if its user is removed after the first.
+	untilRefused, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+	conn, disconnect, err := c.dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, "", s.Err,
+		printAsyncErrors(s.Err), refuse)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+	err = c.sendOver(untilRefused, s, conn, to, m)
+	if err != nil && ctx.Err() == nil && untilRefused.Err() != nil {
+		return fmt.Errorf("%w; the message may have arrived", context.Cause(untilRefused))
+	}
+	return err
+}
+
+func (c *Send) sendOver(ctx context.Context, s *command.Streams, conn *client.Conn,
+	to *client.Destination, m *client.Message,
+) error {
 	session, err := conn.Session(ctx, client.AutoAck)
 	if err != nil {
 		return err
