@@ -269,3 +269,19 @@ func TestInitAsksForTheAliasToBeSetUpBeforeTheStepThatDialsIt(t *testing.T) {
 		"--hosts", "127.0.9.1,127.0.9.2,127.0.9.3", "--alias", "mq.example.com",
 		filepath.Join(t.TempDir(), "prod"))
 }
+
+func TestAddingAHostKeepsTheOptionsOfTheURLInTheEnvironment(t *testing.T) {
+	t.Parallel()
+	const current = "?nested.connectionTimeout=2000"
+	for _, options := range []string{"", current, current + "&nested.soTimeout=5000"} {
+		dir := newCluster(t, "--mesh", "--hosts", "127.0.9.1,127.0.9.2")
+		const script = "applications/env.sh"
+		old := strings.Replace(treeOf(t, dir)[script], current, options, 1)
+		must.OK(t, os.WriteFile(filepath.Join(dir, script), []byte(old), 0o600))
+		must.Get(must.Get(cluster.Open(dir))(t).Add([]string{"127.0.9.3"}, time.Now()))(t)
+		want := "ssl://127.0.9.2:61617,ssl://127.0.9.3:61617)" + options + "'\n"
+		if got := treeOf(t, dir)[script]; !strings.Contains(got, want) {
+			t.Errorf("env.sh lacks %q:\n%s", want, got)
+		}
+	}
+}

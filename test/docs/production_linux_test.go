@@ -200,6 +200,7 @@ func (o *operator) runPrograms() {
 		"Spring Boot":        {need.SpringBoot(t), "hello from Spring"},
 		"Python":             {prints: "hello from Python"},
 		"Node.js":            {prints: "hello from Node.js"},
+		"Node.js with AMQP":  {prints: "hello over AMQP"},
 		"Go":                 {prints: "hello from Go"},
 	}
 	rows := regexp.MustCompile("(?m)^\\| ([^|]+) \\|[^|]*\\| `(.*)` \\|$").
@@ -207,6 +208,7 @@ func (o *operator) runPrograms() {
 	if len(rows) != len(programs) {
 		t.Fatalf("the README has %d programs, want %d", len(rows), len(programs))
 	}
+	var greeters []greeter
 	for _, row := range rows {
 		p := programs[row[1]]
 		script := "cd prod/applications; . ./env.sh; "
@@ -218,7 +220,11 @@ func (o *operator) runPrograms() {
 			t.Errorf("%s printed %q, want %q", row[2], out, p.prints)
 		}
 		awaitGreetings(t, 0, func() string { return o.shell(asAdmin + "hopwire status --json") })
+		if strings.HasPrefix(p.prints, "hello from") {
+			greeters = append(greeters, greeter{script: script + row[2], prints: p.prints})
+		}
 	}
+	o.greetEachOther(greeters)
 	// On a broker's own machine, stomp.py would first dial loopback without TLS. The message that it
 	// leaves in place of the earlier one must be text for the next program. stomp.py prints a warning
 	// if the broker closes without TLS's close_notify, which happens when both close at once.
@@ -230,6 +236,26 @@ func (o *operator) runPrograms() {
 	need.Mosquitto(t, "mosquitto_pub")
 	o.shell(`for host in mq1 mq2 mq3; do mosquitto_pub -h $host -p 8883 -u app -t t -m hello -q 1 \
 		-P "$(cat prod/applications/password)" --cafile prod/applications/ca.pem && exit; done; false`)
+}
+
+// greeter is a sample program, which sends its greeting and prints the oldest one in the queue.
+type greeter struct{ script, prints string }
+
+// greetEachOther lets each program receive the greeting of each other program. Spring Boot is left
+// out, because it starts slowly and has the same client as Java.
+func (o *operator) greetEachOther(all []greeter) {
+	all = slices.DeleteFunc(all, func(g greeter) bool { return g.prints == "hello from Spring" })
+	waiting := "first"
+	o.shell(asApplication + "hopwire send greetings " + waiting)
+	// In this order, each of the four programs follows each other one once.
+	for _, i := range []int{0, 1, 0, 2, 0, 3, 1, 2, 1, 3, 2, 3, 0} {
+		if out := o.shell(all[i].script); !slices.Contains(strings.Split(out, "\n"), waiting) {
+			o.t.Errorf("%s printed %q, want %q", all[i].script, out, waiting)
+		}
+		waiting = all[i].prints
+		awaitGreetings(o.t, 1, func() string { return o.shell(asAdmin + "hopwire status --json") })
+	}
+	o.prints(asApplication+"hopwire consumer greetings --messageCount 1", waiting)
 }
 
 // These begin a script.

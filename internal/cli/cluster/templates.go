@@ -3,6 +3,7 @@ package cluster
 import (
 	"embed"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -147,14 +148,29 @@ func (c *Cluster) programs() (files []file) {
 		quoted = append(quoted, strconv.Quote(host))
 	}
 	for _, name := range []string{"README.md", "env.sh", "Hello.java", "SpringHello.java", "hello.py",
-		"hello.mjs", "hello.go"} {
+		"hello.mjs", "amqp.mjs", "hello.go"} {
 		// With its own ending, the tools of this repository would take a template for a source.
 		text := fill("applications/"+name+".txt", "@JAVA_URL@", urls.Java, "@GO_URL@", urls.Go,
+			"@ENVIRONMENT_URL@", c.environmentURL(urls.Go),
 			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.ClientHosts(), ", "),
 			"@ADVICE@", advice, "@TRUST_STORE_PASSWORD@", trustStorePassword)
 		files = append(files, publicFile(applicationsFolder+"/"+name, text))
 	}
 	return append(files, c.adminScript())
+}
+
+// environmentURL returns the HOPWIRE_BROKER_URL for the applications' env.sh: the addresses of url,
+// with the options of the URL that is in the file. Programs in any language read that variable, and
+// may need an option or refuse one.
+func (c *Cluster) environmentURL(url string) string {
+	script, _ := c.read(applicationsFolder + "/env.sh") // a new folder has no options to keep
+	old := regexp.MustCompile(`(?m)^export HOPWIRE_BROKER_URL=['"]failover:\([^)]*\)([^'"\n]*)['"]`).
+		FindSubmatch(script.data)
+	if old == nil {
+		return url
+	}
+	addresses, _, _ := strings.Cut(url, ")")
+	return addresses + ")" + string(old[1])
 }
 
 // adminScript returns the script that points an operator's commands at the hosts.

@@ -87,6 +87,8 @@
       Only clients on this machine can connect. To accept others, require a login (above), then
       change 127.0.0.1 to 0.0.0.0. These connections are not encrypted. Remove the protocols that
       you do not use. A second broker on this machine needs other ports.
+      Other protocols receive an AMQP client's message in AMQP's encoding. To convert it to text,
+      bytes or a map, add the option transport.transformer=jms to the uri of "amqp".
     -->
     <transportConnectors>
       <transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>

@@ -104,6 +104,8 @@
       Remove the protocols that you do not use. With offeredInactivityDuration, OpenWire clients
       leave a host that has gone silent after about 5 s. If you raise it, keep the soTimeout in the
       clients' URL at three times its value plus 1000.
+      Other protocols receive an AMQP client's message in AMQP's encoding. To convert it to text,
+      bytes or a map, add the option transport.transformer=jms to the uri of "amqp".
     -->
     <transportConnectors>
       <transportConnector name="openwire"
