@@ -33,7 +33,7 @@ const maxProblems = 10
 
 // Users are the users who have both a password and an access level.
 type Users struct {
-	users map[string]user
+	users map[string][]user // one for each reading of the user's line
 	// Problems has an error for each user who cannot log in. None contains a password.
 	Problems []error
 }
@@ -44,15 +44,40 @@ type user struct {
 	level        string
 }
 
-// Parse parses the two files. It fails if no user could log in.
+// Parse parses the two files. Without an access file, which nil stands for, every user may write.
+// It fails if no user could log in.
+//
+// Java 8 reads the password file as properties, in which a backslash is an escape. Java 10 and
+// later split each line at white space. A password is accepted in either reading.
 func Parse(passwordFile, accessFile []byte) (*Users, error) {
-	all := &Users{users: map[string]user{}}
-	passwords, levels := decode(passwordFile), decode(accessFile)
+	all := &Users{users: map[string][]user{}}
+	passwords, levels := properties.Decode(text(passwordFile)), properties.Decode(text(accessFile))
+	add := func(name string, password []string) error {
+		access := strings.Fields(levels[name])
+		if accessFile == nil {
+			access = []string{ReadWrite}
+		}
+		u, err := parseUser(password, access)
+		if err == nil {
+			all.users[name] = append(all.users[name], u)
+		}
+		return err
+	}
+	isContinued := false
+	for line := range strings.Lines(text(passwordFile)) {
+		words := strings.Fields(line)
+		isEntry := len(words) > 1 && !strings.ContainsAny(words[0][:1], "#!") && words[1] != `\`
+		if isEntry {
+			delete(all.users, words[0]) // the last line of a user counts
+		}
+		if isEntry && (isContinued || strings.Contains(line, `\`)) { // elsewhere the readings agree
+			_ = add(words[0], words[1:]) // the other reading reports a mistake
+		}
+		isContinued = strings.HasSuffix(strings.TrimSpace(line), `\`)
+	}
 	for _, name := range slices.Sorted(maps.Keys(passwords)) {
-		switch u, err := parseUser(strings.Fields(passwords[name]), strings.Fields(levels[name])); {
-		case err == nil:
-			all.users[name] = u
-		case len(all.Problems) == maxProblems:
+		switch err := add(name, strings.Fields(passwords[name])); {
+		case len(all.users[name]) > 0, len(all.Problems) == maxProblems:
 		case strings.TrimSpace(passwords[name]) == "": // the name may be a password
 			all.Problems = append(all.Problems, err)
 		default:
@@ -68,9 +93,7 @@ func Parse(passwordFile, accessFile []byte) (*Users, error) {
 	return nil, errors.New("the file has no user; write NAME PASSWORD")
 }
 
-func decode(file []byte) map[string]string {
-	return properties.Decode(strings.TrimPrefix(string(file), "\uFEFF"))
-}
+func text(file []byte) string { return strings.TrimPrefix(string(file), "\uFEFF") }
 
 // parseUser takes the words after a user's name in each file. Since version 10, Java replaces each
 // password in the file by a salt, a digest and the name of its algorithm.
@@ -138,12 +161,14 @@ func Hash(password string) string {
 
 // Check returns a user's level if the password is right.
 func (all *Users) Check(name, password string) (level string, ok bool) {
-	u, known := all.users[name]
-	if !known {
-		u.algorithm = defaultAlgorithm // so that an unknown user takes as long as a known one
+	readings := all.users[name]
+	if readings == nil { // so that an unknown user takes as long as a known one
+		readings = []user{{algorithm: defaultAlgorithm}}
 	}
-	if subtle.ConstantTimeCompare(u.digestOf(password), u.digest) == 0 {
-		return "", false
+	for _, u := range readings {
+		if subtle.ConstantTimeCompare(u.digestOf(password), u.digest) == 1 {
+			return u.level, true
+		}
 	}
-	return u.level, true
+	return "", false
 }

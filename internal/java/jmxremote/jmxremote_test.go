@@ -33,3 +33,19 @@ func TestAUserNeedsThePasswordAndALevel(t *testing.T) {
 		t.Errorf("want three problems without a password:\n%s", text)
 	}
 }
+
+func TestABackslashInAPasswordIsReadAsEveryJavaReadsIt(t *testing.T) {
+	users, err := Parse([]byte("ann Xk7\\q9\nbob ends\\\ncat next\ndan \\\n  continued\n"+
+		"eve old\\x\neve new\n"), nil)
+	if err != nil || len(users.Problems) > 0 {
+		t.Fatal(err, users.Problems)
+	}
+	for login, want := range map[[2]string]bool{
+		{"ann", `Xk7\q9`}: true, {"ann", "Xk7q9"}: true, {"bob", `ends\`}: true, {"cat", "next"}: true,
+		{"dan", "continued"}: true, {"dan", `\`}: false, {"eve", `old\x`}: false, {"eve", "new"}: true,
+	} {
+		if _, ok := users.Check(login[0], login[1]); ok != want {
+			t.Errorf("%q: got %t", login, ok)
+		}
+	}
+}
