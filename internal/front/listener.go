@@ -163,6 +163,15 @@ func (l *Listener) RefuseAll(on bool) { l.socket.RefuseAll(on) }
 // CloseConnections closes the sockets of all open connections.
 func (l *Listener) CloseConnections() { l.socket.CloseConnections() }
 
+// Suspend closes the port and its connections, until Resume.
+func (l *Listener) Suspend() { l.socket.Suspend() }
+
+// Resume opens the port again.
+func (l *Listener) Resume() error { return l.socket.Resume() }
+
+// IsSuspended reports whether Suspend has closed the port.
+func (l *Listener) IsSuspended() bool { return l.socket.IsSuspended() }
+
 // Close stops accepting. Open connections continue.
 func (l *Listener) Close() { _ = l.socket.Close() }
 

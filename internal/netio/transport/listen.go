@@ -32,7 +32,7 @@ const (
 type Listener struct {
 	uri  URI
 	opt  Options
-	l    net.Listener
+	l    *port
 	log  *slog.Logger
 	open atomic.Int64
 	use  useCounts
@@ -72,10 +72,11 @@ func ListenWith(u URI, o Options, log *slog.Logger) (*Listener, error) {
 	}
 	l, err := config.Listen(context.Background(), "tcp", u.Address())
 	if err != nil {
-		return nil, &message.Error{Kind: message.Unavailable, Cause: err,
-			Text: u.String() + ": " + reason(err, 0) + listenHint(u, err)}
+		return nil, listenError(u, err)
 	}
-	return NewListener(l, u, o, log), nil
+	listener := NewListener(l, u, o, log)
+	listener.l.config = config
+	return listener, nil
 }
 
 // NewListener returns a Listener for any net.Listener. log may be nil.
@@ -83,13 +84,13 @@ func NewListener(l net.Listener, u URI, o Options, log *slog.Logger) *Listener {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &Listener{uri: u, opt: o, l: l, log: log, files: OpenFileLimit,
+	return &Listener{uri: u, opt: o, l: newPort(l), log: log, files: OpenFileLimit,
 		use:    useCounts{byHost: map[string]int{}},
 		screen: screen{admitted: map[net.Conn]netip.Addr{}}}
 }
 
 // Addr returns the listening address.
-func (l *Listener) Addr() net.Addr { return l.l.Addr() }
+func (l *Listener) Addr() net.Addr { return l.l.addr }
 
 // Options returns the options of the URI.
 func (l *Listener) Options() Options { return l.opt }
@@ -126,7 +127,7 @@ func (l *Listener) Close() error { return l.l.Close() }
 // not block and must eventually close it. If the process runs out of open files, Serve waits and
 // retries. With TLS or the PROXY protocol, handle is called after those, from several goroutines.
 func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
-	defer context.AfterFunc(ctx, func() { l.l.Close() })()
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	if hs, secured := l.handshakes, handle; hs != nil {
 		hs.group = rungroup.New(ctx)
 		defer func() { hs.group.Stop(); _ = hs.group.Wait() }() // a handshake returns no error

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -20,6 +21,8 @@ type screen struct {
 	policy     *iplist.Policy
 	admitted   map[net.Conn]netip.Addr
 	refusesAll bool
+	// isSuspended also refuses the clients that other members relay.
+	isSuspended atomic.Bool
 
 	lastLine time.Time
 	unlogged int64 // refusals since lastLine
@@ -74,7 +77,7 @@ func (l *Listener) CloseConnections() {
 func (l *Listener) admitsAddress(socket net.Conn, client net.Addr) bool {
 	s, from := &l.screen, ipOf(client)
 	s.mu.Lock()
-	if s.refusesAll {
+	if s.refusesAll || s.isSuspended.Load() {
 		s.mu.Unlock()
 		return false
 	}
