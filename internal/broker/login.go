@@ -31,6 +31,8 @@ type logins struct {
 	arrived       uint64 // logins since the start
 	// delayedRetries counts the failover clients that refuseAtLimit keeps waiting.
 	delayedRetries int
+	// operators has a client id for each secret of AdmitOperator.
+	operators map[string]string
 }
 
 // LogsInByCertificate reports whether the client's certificate, and not its password, identifies

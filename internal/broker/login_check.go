@@ -45,7 +45,7 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 	finish func(*message.ConnectionInfo, message.Principal, error)) {
 	l := &c.b.logins
 	check := c.checkOf(info)
-	if err := c.checkLogin(info); err != nil || l.authenticator == nil {
+	if err := c.checkLogin(info); err != nil || l.authenticator == nil || c.isOperator(info) {
 		finish(info, message.Principal{User: info.UserName}, err)
 		return
 	}

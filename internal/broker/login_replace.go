@@ -58,7 +58,9 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 		cn.Info.ClientIP = cn.Remote.Address
 	}
 	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
-	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
+	if !c.isOperator(info) { // an operator has nil, which permits everything
+		cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
+	}
 	b.conns.Add(cn)
 	b.connections[cn] = c
 	c.endLogin()

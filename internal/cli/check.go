@@ -29,7 +29,8 @@ type checkCommand struct {
 	Strict     bool `help:"${strictHelp}"`
 
 	configFlags
-	OneHop bool `help:"@startOneHop"`
+	OneHop   bool `help:"@startOneHop"`
+	jmxFlags `embed:""`
 
 	IgnoreSecurity       bool `help:"Judge the files as start --ignore-security would."`
 	IgnoreUnknownPlugins bool `help:"Judge the files as start --ignore-unknown-plugins would."`
@@ -65,7 +66,7 @@ func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.Strict && !c.Production {
 		return command.UsageError("--strict applies to the checklist; add --production")
 	}
-	adoptServiceForCheck(c.Files, &c.Define, s.Err)
+	adoptServiceForCheck(c.Files, &c.Define, s.Err, &c.JMXPassword, &c.JMXAccess)
 	files, err := c.read(ctx)
 	if err != nil {
 		return err
@@ -128,6 +129,7 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 		file, err := readInTime(ctx, path, func() (*configcheck.File, error) {
 			file := configcheck.Read(path, o)
 			checkHTTPPeers(file)
+			c.checkJMX(file)
 			return file, nil
 		})
 		if err != nil {

@@ -289,6 +289,8 @@ func (c *startCommand) runBrokers(ctx context.Context, out io.Writer, setups []*
 // master. A broker that has lost its lease starts again, as a slave.
 func (c *startCommand) runBroker(ctx context.Context, setup *hopwire.Setup,
 	opened func(*hopwire.Broker)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // it closes a JMX port that was kept for the next start
 	for {
 		b, err := setup.Open(ctx)
 		switch {

@@ -26,7 +26,7 @@ func TestOnlyAFlagOrItsVariableOpensTheJMXPort(t *testing.T) {
 	t.Setenv("ACTIVEMQ_SUNJMX_START", agent+"port=11099"+
 		agent+"password.file="+simFile(t, "passwords", "ann s3cret\nbob s3cret")+
 		agent+"access.file="+simFile(t, "levels", "ann readwrite"))
-	check(exitDone, `jmxremote.port is not supported: .*start with --jmx PORT`, a)
+	check(exitDone, `jmxremote.port asks for a JMX port: .*start with --jmx PORT`, a)
 	t.Setenv("HOPWIRE_JMX", "0.0.0.0:11099")
 	check(exitDone, `0.0.0.0:11099/jmxrmi$.*passwords: user "bob" cannot log in`, a)
 }
@@ -38,4 +38,19 @@ func TestTheContainersJMXUserNeedsThePort(t *testing.T) {
 	expect(t, exitDone, `there is no JMX port; set HOPWIRE_JMX`, "container", "--check")
 	t.Setenv("HOPWIRE_JMX", "0.0.0.0:1099")
 	expect(t, exitDone, `0.0.0.0:1099/jmxrmi$`, "container", "--check", "--http", "off")
+}
+
+func TestCheckJudgesTheJMXPortAsAStartWould(t *testing.T) {
+	file := simFile(t, "a.xml", `<broker brokerName="a" persistent="false"><managementContext>
+		<managementContext createConnector="true"/></managementContext><transportConnectors>
+		<transportConnector uri="tcp://127.0.0.1:61616"/></transportConnectors></broker>`)
+	expect(t, exitDone, `asks for a JMX port.*--jmx PORT`, "check", file)
+	if out, code := play(t, "check", "--jmx", "1099", file); code != exitDone ||
+		strings.Contains(out, "JMX port") {
+		t.Errorf("with --jmx, check exits with %d and prints\n%s", code, out)
+	}
+	t.Setenv("HOPWIRE_JMX", "1099")
+	expect(t, exitDone, `cannot read the password file`, "check", "--jmx-password-file=absent", file)
+	t.Setenv("ACTIVEMQ_SUNJMX_START", "-Dcom.sun.management.jmxremote.ssl.need.client.auth=true")
+	expect(t, exitFailed, `the JMX port stays closed.*ssl.need.client.auth`, "check", file)
 }

@@ -360,8 +360,8 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 	if len(c.Brokers) > 0 {
 		b.keepStoreWithoutJava(root, c.Broker())
 		b.addOtherKahaDBs(&c.Broker().Persistence)
+		c.JMX = b.jmx(c.Broker())
 	}
-	c.JMX = jmxOf(java.Options.Properties())
 	b.reportJava()
 	b.warnNewer()
 	log.Sort(root.Pos.File)

@@ -18,22 +18,6 @@ import (
 // Heap is the limit that ActiveMQ's Java options put on its heap.
 type Heap = startscript.Heap
 
-// JMX has those of ActiveMQ's Java options that apply to a port which --jmx opens. Each may be "".
-type JMX struct {
-	Host                     string // by which clients reach the machine
-	PasswordFile, AccessFile string
-}
-
-func jmxOf(properties map[string]string) JMX {
-	const agent = "com.sun.management.jmxremote."
-	j := JMX{Host: properties["java.rmi.server.hostname"]}
-	if !strings.EqualFold(properties[agent+"authenticate"], "false") {
-		j.PasswordFile = properties[agent+"password.file"]
-		j.AccessFile = properties[agent+"access.file"]
-	}
-	return j
-}
-
 // directoryVariables has the variable that sets each directory's system property.
 var directoryVariables = map[string]string{"activemq.conf": "ACTIVEMQ_CONF",
 	"activemq.base": "ACTIVEMQ_BASE", "activemq.home": "ACTIVEMQ_HOME",
@@ -137,6 +121,10 @@ func (b *builder) reportJava() {
 			what, g := strings.TrimRight(schema.JavaGaps[i].Prefix, "=:"), schema.JavaGaps[i]
 			if isProperty {
 				what = "-D" + name
+			}
+			if g.Consequence == schema.JMXPortClosed {
+				b.askForJMXFlag(o.Pos, "the Java option "+what)
+				break
 			}
 			b.Notice(o.Pos, NotSupported, g.Impact, "the Java option %s is not supported", what).
 				So("%s", g.Consequence).Fix("%s", g.Fix)

@@ -94,8 +94,8 @@ func TestJavaOptionsThatChangeBehaviourAreReportedWithoutTheirValues(t *testing.
 	for options, want := range map[string]string{
 		"-Xms1g -XX:+UseG1GC -Dcom.sun.management.jmxremote -Dunused=$(hostname)": "",
 		"-Dorg.apache.activemq.audit=true -Dorg.apache.activemq.audit=false":      "",
-		"-Dcom.sun.management.jmxremote.port=1099": "unserved: the Java option " +
-			"-Dcom.sun.management.jmxremote.port is not supported",
+		"-Dcom.sun.management.jmxremote.port=1099": "differs: the Java option " +
+			"-Dcom.sun.management.jmxremote.port asks for a JMX port",
 		"-javaagent:/a.jar=password=x": "unserved: the Java option -javaagent is not supported",
 
 		"-Dname=$(hostname)": "unserved: -Dname depends on a command, and Hopwire runs none",

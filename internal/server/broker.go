@@ -184,7 +184,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
-	if b.jmx, err = s.openJMX(b, slave); err != nil {
+	if b.jmx, err = s.openJMX(ctx, b, slave); err != nil {
 		b.http.close()
 		return slave.end(err)
 	}
@@ -220,7 +220,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 }
 
 func (b *Broker) closeManagementPorts() {
-	b.jmx.close()
+	b.jmx.release()
 	b.http.close()
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
@@ -24,15 +25,21 @@ type JMXOptions struct {
 	// Address is PORT (on loopback), HOST, HOST:PORT or ssl://HOST:PORT. Port 0 is any free one; to
 	// any other, Options.Position is added. ssl uses the key store of HTTPOptions, or else that of
 	// the broker's sslContext. If the address cannot be served, the broker does not start.
+	//
+	// The port uses TLS and a password file if ActiveMQ's configuration or Java options ask for them.
+	// If such a setting cannot be honoured, the broker starts without the port, and logs why.
 	Address string
 	// PublicAddress is the HOST or HOST:PORT at which clients reach the port, if a container or a
 	// tunnel changes it. The default is java.rmi.server.hostname in ActiveMQ's Java options, or else
-	// the address that the client has connected to.
+	// the address that the client has connected to or, with TLS, a name in the certificate.
 	PublicAddress string
 	// PasswordFile and AccessFile are the paths of a jmx.password and a jmx.access. The defaults are
 	// those in ActiveMQ's Java options, and the jmx.access beside the password file. Without a
 	// password file, the users of HTTPOptions log in. An address other than loopback needs users.
 	PasswordFile, AccessFile string
+	// KeepOpen keeps the port and its clients when the broker ends with ErrLeaseLost, for the next
+	// Open of the same Setup. Without that Open, the port closes when the last context ends.
+	KeepOpen bool
 }
 
 const defaultJMXPort = 1099
@@ -44,13 +51,15 @@ func (o JMXOptions) correctNotices(c *config.Config) {
 	})
 }
 
-// jmxPlan is the JMX port that the options and ActiveMQ's Java options describe.
+// jmxPlan is the JMX port that the options and ActiveMQ's files describe.
 type jmxPlan struct {
 	port       config.WebPort
 	publicHost string
 	publicPort int
 	files      *jmxFiles   // nil without a password file
 	httpUsers  *config.Web // they log in if there are no files
+	// closed says why the port stays closed: it would be weaker than ActiveMQ's. It is "" otherwise.
+	closed string
 }
 
 func (p *jmxPlan) hasLogin() bool { return p.files != nil || p.httpUsers.HasLogin() }
@@ -64,8 +73,10 @@ func (s *Setup) jmxPlan() (*jmxPlan, error) {
 	plan := &jmxPlan{httpUsers: s.httpUsers()}
 	plan.httpUsers.Ports = nil
 	if file := cmp.Or(o.PasswordFile, java.PasswordFile); file != "" {
-		plan.files = &jmxFiles{file,
-			cmp.Or(o.AccessFile, java.AccessFile, filepath.Join(filepath.Dir(file), "jmx.access"))}
+		plan.files = &jmxFiles{file, cmp.Or(o.AccessFile, java.AccessFile)}
+		if plan.files.access == "" && (o.PasswordFile != "" || !java.AllMayWrite) {
+			plan.files.access = filepath.Join(filepath.Dir(file), "jmx.access")
+		}
 	} else if o.AccessFile != "" {
 		return nil, fmt.Errorf("%w: --jmx-access-file needs --jmx-password-file", ErrRefused)
 	}
@@ -99,22 +110,89 @@ func (s *Setup) planJMXPort(plan *jmxPlan) error {
 		return errors.New("write PORT, HOST:PORT, ssl://HOST:PORT or off")
 	case p.Port > math.MaxUint16:
 		return fmt.Errorf("the port must be at most %d", math.MaxUint16)
-	case !p.IsLoopback() && !plan.hasLogin():
-		return errors.New("an address that other machines can reach needs a login; add" +
-			" --jmx-password-file FILE or --http-users FILE, or use " + loopback)
 	}
-	if h := &s.options.HTTP; scheme == "ssl" {
-		p.Keys = &s.config.Broker().TLS
-		if h.KeyStore != "" {
-			p.Keys = &keystore.Files{KeyStore: h.KeyStore, KeyStorePassword: h.KeyStorePassword,
-				KeyFile: h.KeyFile}
-		}
-		if p.Keys.KeyStore == "" {
-			return errors.New("there is no key store; add an <sslContext>, or --http-key-store FILE")
-		}
+	h, java := &s.options.HTTP, &s.config.JMX
+	keys := s.config.Broker().TLS
+	if h.KeyStore != "" {
+		keys = keystore.Files{KeyStore: h.KeyStore, KeyStorePassword: h.KeyStorePassword,
+			KeyFile: h.KeyFile}
+	}
+	if java.Keys.KeyStore != "" && (scheme != "ssl" || keys.KeyStore == "") {
+		keys = java.Keys // the clients of ActiveMQ's port trust this certificate
+	}
+	if java.TLS.NeedClientAuth {
+		keys.TrustStore, keys.TrustStorePassword = java.Keys.TrustStore, java.Keys.TrustStorePassword
+	}
+	if scheme == "ssl" || java.TLSSetting != "" {
+		p.Keys, p.TLS = &keys, java.TLS
 	}
 	plan.port = p
+	switch plan.closed = s.whyJMXIsWeaker(plan); {
+	case plan.closed != "":
+	case !p.IsLoopback() && !plan.hasLogin() && !java.CertificateSuffices:
+		return errors.New("an address that other machines can reach needs a login; add" +
+			" --jmx-password-file FILE or --http-users FILE, or use " + loopback)
+	case scheme == "ssl" && keys.KeyStore == "":
+		return errors.New("there is no key store; add an <sslContext>, or --http-key-store FILE")
+	}
 	return nil
+}
+
+// whyJMXIsWeaker names a protection of ActiveMQ's JMX port that a plan lacks, with its fix. It
+// returns "" if there is none.
+func (s *Setup) whyJMXIsWeaker(plan *jmxPlan) string {
+	o, h, java := &s.options.JMX, &s.options.HTTP, &s.config.JMX
+	switch {
+	case java.Unserved != "":
+		return java.Unserved + "; correct or remove that setting"
+	case java.LoginSetting != "" && o.PasswordFile+h.Users+h.Realm == "":
+		return java.LoginSetting + " asks for logins, but not by a password file; name the users with" +
+			" --jmx-password-file FILE or --http-realm NAME"
+	case java.TLSSetting != "" && plan.port.Keys.KeyStore == "":
+		return java.TLSSetting + " asks for TLS, but there is no key store; set javax.net.ssl.keyStore"
+	}
+	if java.TLSSetting != "" {
+		if _, err := keystore.Open(*plan.port.Keys); err != nil {
+			return fmt.Sprintf("%s asks for TLS: %v", java.TLSSetting, err)
+		}
+	}
+	if o.PasswordFile == "" && plan.files != nil {
+		if _, err := plan.files.read(); err != nil {
+			return fmt.Sprintf("ActiveMQ's settings name a password.file: %v", err)
+		}
+	}
+	return ""
+}
+
+// jmxStaysClosed begins the warning for jmxPlan.closed.
+const jmxStaysClosed = "the JMX port stays closed, because it would be less protected than" +
+	" ActiveMQ's: "
+
+// JMXFindings returns what hopwire check reports about the JMX port of a file, for a start with
+// these options. Without an address, it reports what would keep the file's port closed.
+func JMXFindings(c *config.Config, o JMXOptions) (findings []configcheck.Finding) {
+	isAsked := o.Address != ""
+	if !isAsked && !c.JMX.IsAskedFor {
+		return nil
+	}
+	o.Address = cmp.Or(o.Address, loopback)
+	s := &Setup{config: c, options: Options{JMX: o, HTTP: HTTPOptions{FromFile: true}}}
+	warnings, err := s.checkJMX()
+	if err != nil {
+		warnings = []string{err.Error()}
+	}
+	for _, text := range warnings {
+		f := configcheck.Finding{Level: configcheck.Risk, Rule: configcheck.JMXPort, Pos: c.Broker().Pos,
+			Text: text, StrictOnly: true}
+		isClosed := strings.HasPrefix(text, jmxStaysClosed)
+		if isClosed && c.JMX.Unserved != "" {
+			f.Level, f.StrictOnly = configcheck.NotServed, !c.JMX.IsAskedFor
+		}
+		if isAsked || isClosed {
+			findings = append(findings, f)
+		}
+	}
+	return findings
 }
 
 // checkJMX returns the warnings about the JMX port, or an error if it cannot be served.
@@ -122,6 +200,9 @@ func (s *Setup) checkJMX() (warnings []string, err error) {
 	plan, err := s.jmxPlan()
 	if plan == nil {
 		return nil, err
+	}
+	if plan.closed != "" {
+		return []string{jmxStaysClosed + plan.closed}, nil
 	}
 	used := &config.Web{}
 	if plan.files == nil {
@@ -137,7 +218,7 @@ func (s *Setup) checkJMX() (warnings []string, err error) {
 	for _, a := range more {
 		warnings = append(warnings, a.String())
 	}
-	if !plan.hasLogin() && s.config.Broker().Authenticates() {
+	if !plan.hasLogin() && !plan.port.TLS.NeedClientAuth && s.config.Broker().Authenticates() {
 		warnings = append(warnings, "clients must log in, but the JMX port has no login, so any user of"+
 			" this machine can read and delete messages; add --jmx-password-file FILE")
 	}
@@ -146,13 +227,14 @@ func (s *Setup) checkJMX() (warnings []string, err error) {
 
 // JMXURL returns the URL at which the broker will serve JMX, or "".
 func (s *Setup) JMXURL() string {
-	if plan, _ := s.jmxPlan(); plan != nil { // Check reports a mistake
-		return web.JMXURL(plan.port.Address())
+	if plan, _ := s.jmxPlan(); plan != nil && plan.closed == "" { // Check reports a mistake
+		return web.JMXURL(plan.port.Address(), s.config.JMX.Path)
 	}
 	return ""
 }
 
-// jmxFiles has the paths of a jmx.password and a jmx.access. They are read at each login.
+// jmxFiles has the paths of a jmx.password and a jmx.access. They are read at each login. If
+// access is "", every user may write.
 type jmxFiles struct{ password, access string }
 
 func (f *jmxFiles) read() (*jmxremote.Users, error) {
@@ -160,9 +242,12 @@ func (f *jmxFiles) read() (*jmxremote.Users, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the password file: %w", err)
 	}
-	levels, err := config.ReadRegularFile(f.access)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the access file: %w; name it with --jmx-access-file", err)
+	var levels []byte
+	if f.access != "" {
+		if levels, err = config.ReadRegularFile(f.access); err != nil {
+			return nil, fmt.Errorf("cannot read the access file: %w; name it with --jmx-access-file", err)
+		}
+		levels = append(levels, '\n') // for Parse, an empty file is not nil
 	}
 	users, err := jmxremote.Parse(passwords, levels)
 	if err != nil {

@@ -75,6 +75,8 @@ type Setup struct {
 	// recent is the log for a report. Unlike Broker.recent, it has the lines of the store and of the
 	// slave, and outlasts a change of the role.
 	recent eventlog.Recent
+	// keptJMX is the JMX port between two brokers of this Setup; see JMXOptions.KeepOpen.
+	keptJMX atomic.Pointer[jmxPort]
 }
 
 // Load reads a configuration file.

@@ -107,7 +107,7 @@ func (mg *management) newStatus(core inspect.Status, usage *inspect.Usage, f ses
 		Bridges: bridges}
 	s.Connectors, s.Group, s.LockedAt = mg.b.Connectors(), mg.b.members(), mg.b.lockedAt
 	s.FromBroker(core, mg.serverReasons(f))
-	s.LoginErrors, s.ConnectorErrors = mg.b.loginErrors(), mg.b.unopened
+	s.LoginErrors, s.ConnectorErrors = mg.b.loginErrors(), mg.b.connectorErrors()
 	s.SlowWriteMs = mg.b.timedStore.slowWrite().Milliseconds()
 	s.DiskFault = mg.b.diskFault()
 	s.Deployment = mg.b.deployment.Current()

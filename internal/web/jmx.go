@@ -21,13 +21,18 @@ import (
 // JMXOptions configure a JMXServer.
 type JMXOptions struct {
 	Port Port
-	// Login checks users. If it is nil, only clients on this machine are served.
+	// Login checks users. If it is nil, only clients on this machine are served, or those with a
+	// trusted certificate if the port requires one.
 	Login *Login
 	// ReadersCannotInvoke forbids all operations to those who may only read, as a jmx.access does.
 	ReadersCannotInvoke bool
-	// PublicHost and PublicPort are those of jmx.Options.
+	// PublicHost and PublicPort are the address that the stubs tell clients to connect to. The default
+	// is the address on which a client has asked or, with TLS, a host that the certificate names.
 	PublicHost string
 	PublicPort int
+	// Path, Domain and RegistryNeedsTLS are those of jmx.Options.
+	Path, Domain     string
+	RegistryNeedsTLS bool
 	// OnRefusedLogin is that of Options.
 	OnRefusedLogin func(reason message.Reason, address, user, why string)
 	Log            *slog.Logger
@@ -58,10 +63,22 @@ func ListenJMX(subject operate.Subject, o JMXOptions) (*JMXServer, error) {
 	if o.Port.Keys != nil {
 		secure = o.Port.tlsConfig()
 	}
-	s.jmx = jmx.New(subject, jmx.Options{Login: s.logIn, TLS: secure, PublicHost: o.PublicHost,
-		PublicPort: o.PublicPort, Log: o.Log})
+	s.jmx = jmx.New(subject, jmx.Options{Login: s.logIn, TLS: secure, PublicHost: s.publicHost,
+		PublicPort: o.PublicPort, Path: o.Path, Domain: o.Domain, RegistryNeedsTLS: o.RegistryNeedsTLS,
+		Log: o.Log})
 	s.group.Go("jmx", s.accept)
 	return s, nil
+}
+
+func (s *JMXServer) publicHost(local netip.Addr) string {
+	o := &s.options
+	if o.PublicHost == "" && o.Port.Keys != nil {
+		bound, _, _ := net.SplitHostPort(o.Port.Address) // it has been listened on
+		if own := o.Port.Keys.Credentials().Certificates; len(own) > 0 && own[0].Leaf != nil {
+			return certifiedHost(own[0].Leaf, bound, local)
+		}
+	}
+	return cmp.Or(o.PublicHost, local.String())
 }
 
 func (s *JMXServer) accept(ctx context.Context) error {
@@ -86,7 +103,7 @@ func (s *JMXServer) accept(ctx context.Context) error {
 func (s *JMXServer) logIn(user, password string, from netip.AddrPort) (jmx.Operator, error) {
 	isLocal := from.Addr().IsLoopback()
 	switch {
-	case s.logins == nil && isLocal:
+	case s.logins == nil && (isLocal || s.options.Port.TLS.NeedClientAuth):
 		return jmx.Operator{}, nil
 	case s.logins == nil:
 		return jmx.Operator{}, errors.New("without users, the broker serves only its own machine")
@@ -105,16 +122,16 @@ func (s *JMXServer) logIn(user, password string, from netip.AddrPort) (jmx.Opera
 		Valid:        func() bool { return s.logins.stillAdmits(current, session) }}, nil
 }
 
-// JMXURL returns the URL that a JMX client needs for a port at HOST:PORT.
-func JMXURL(address string) string {
-	return fmt.Sprintf("service:jmx:rmi:///jndi/rmi://%s/%s", address, jmx.BoundName)
+// JMXURL returns the URL that a JMX client needs for a port at HOST:PORT. path may be "".
+func JMXURL(address, path string) string {
+	return fmt.Sprintf("service:jmx:rmi:///jndi/rmi://%s/%s", address, cmp.Or(path, jmx.BoundName))
 }
 
 // URL returns the server's URL, with the actual port if that was 0.
 func (s *JMXServer) URL() string {
 	host, _, _ := net.SplitHostPort(s.options.Port.Address) // it has been listened on
 	_, port, _ := net.SplitHostPort(s.listener.Addr().String())
-	return JMXURL(net.JoinHostPort(cmp.Or(host, "0.0.0.0"), port))
+	return JMXURL(net.JoinHostPort(cmp.Or(host, "0.0.0.0"), port), s.options.Path)
 }
 
 // SetSubject replaces the subject, as when a slave takes over.

@@ -42,6 +42,8 @@ type Options struct {
 	PublicURL string
 	// Allows reports whether a client's address may use the server. nil allows all.
 	Allows func(netip.Addr) bool
+	// JMXDomain is the jmxDomainName of Jolokia's MBeans, or "".
+	JMXDomain string
 	// Messages turns on /api/message.
 	Messages bool
 	// MessageSessions lets a cookie keep a topic's consumer between requests to /api/message.

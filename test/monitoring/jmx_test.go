@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,9 +26,10 @@ import (
 func java(t testing.TB, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
-	return exec.CommandContext(ctx, "java",
-		append([]string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}, args...)...)
+	return exec.CommandContext(ctx, "java", slices.Concat(quickJVM, args)...)
 }
+
+var quickJVM = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
 
 // compareJMX runs one Java program against both brokers.
 func compareJMX(t *testing.T, activeMQ, hopwire *site) {
@@ -63,7 +65,12 @@ type operator struct {
 }
 
 func startOperator(t *testing.T, options ...string) operator {
-	cmd := java(t, append(options, "testdata/Operator.java")...)
+	return startProgram(t, append(options, "testdata/Operator.java")...)
+}
+
+// startProgram starts a Java program that answers each line of its input with one line.
+func startProgram(t *testing.T, args ...string) operator {
+	cmd := exec.CommandContext(t.Context(), "java", slices.Concat(quickJVM, args)...)
 	cmd.Stderr = t.Output()
 	in, out := must.Get(cmd.StdinPipe())(t), must.Get(cmd.StdoutPipe())(t)
 	must.OK(t, cmd.Start())
@@ -177,7 +184,7 @@ func testJMXRefusals(t *testing.T, o operator) {
 	o.expect("NoSuchMethodException: gc is not an operation", "invoke", brokerBean, "gc")
 	o.expect("SecurityException: .*cannot be added", "invoke", brokerBean, "addConnector", "vm://x")
 	o.expect("IllegalArgumentException: .* sends no notifications", "listen", brokerBean)
-	o.expect("UnsupportedOperationException: .*ClassAttributeValueExp", "query")
+	o.expect("UnsupportedOperationException: .*BinaryOpValueExp", "query")
 	// Java cannot read a name with a line break, and would then fail to list any MBean.
 	s.connect("p").send(client.Queue("two\nlines"), 1)
 	o.expect(`^\[Ljavax.management.ObjectName`, "get", brokerBean, "Queues")

@@ -206,8 +206,10 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.begin(info)
 	}
 	s.EndDiversion()
-	if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
-		s.SetRights(c.Conn().Rights)
+	if rights := c.Conn().Rights; rights == nil { // an operator does not become the owner
+		s.updateScope()
+	} else if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
+		s.SetRights(rights)
 	}
 	s.Consumer, s.Since = c, r.rt.Mono()
 	s.OnlyUseAt = 0

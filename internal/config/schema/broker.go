@@ -46,9 +46,10 @@ var brokerElements = []*Element{
 	{Name: "jobSchedulerUsage", Doc: "the limit of scheduled messages",
 		Attributes: diskUsage("50 gb")},
 	{Name: "managementContext", Status: NoEffect, Open: true,
-		Doc: "JMX settings. Hopwire opens a JMX port only with `hopwire start --jmx`",
+		Doc: "JMX settings. The port that `hopwire start --jmx` opens uses `jmxDomainName`, " +
+			"`connectorPath` and the password file of `environment`",
 		Attributes: []Attribute{
-			missing("createConnector", Bool, "", unserved(JMXPortClosed, useJMX)).without("false"),
+			attr("createConnector", Bool, "", Supported, "only the flag `--jmx` opens the port"),
 			missing("connectorPort", Int, "1099", harmless("the flag --jmx sets the port")),
 		}},
 	sslContext,

@@ -7,11 +7,13 @@ type JavaGap struct {
 }
 
 // JMXPortClosed is the consequence of every setting that asks for a JMX port.
-const JMXPortClosed = "only the flag --jmx opens a JMX port, so JMX tools cannot connect without it"
+const JMXPortClosed = "Hopwire serves JMX tools only when it is started with the flag --jmx"
+
+// UseJMX is the fix for JMXPortClosed.
+const UseJMX = "start with --jmx PORT, or with --jmx 0.0.0.0:PORT for other machines " +
+	"(docs/operating/monitoring.md#jmx-tools)"
 
 const (
-	useJMX = "start with --jmx PORT, or with --jmx 0.0.0.0:PORT for other machines " +
-		"(docs/operating/monitoring.md#jmx-tools)"
 	useOutside = "use /metrics or /api/jolokia, or run the agent outside the broker and start with " +
 		"--jmx PORT (docs/operating/monitoring.md#jmx-tools)"
 	ownTLS = "Hopwire's own rules for TLS apply"
@@ -23,9 +25,9 @@ const (
 
 // JavaGaps are the options that change ActiveMQ's behaviour, and not Hopwire's.
 var JavaGaps = []JavaGap{
-	{"-Dcom.sun.management.jmxremote.port=", unserved(JMXPortClosed, useJMX)},
-	{"-Dcom.sun.management.config.file=", unserved(JMXPortClosed, useJMX)},
-	{"-Dorg.apache.activemq.broker.jmx.createConnector=", unserved(JMXPortClosed, useJMX)},
+	{"-Dcom.sun.management.jmxremote.port=", differs(JMXPortClosed, UseJMX)},
+	{"-Dcom.sun.management.config.file=", differs(JMXPortClosed, UseJMX)},
+	{"-Dorg.apache.activemq.broker.jmx.createConnector=", differs(JMXPortClosed, UseJMX)},
 	{"-javaagent:", unserved("Hopwire cannot run Java code, so the agent's port or data are missing",
 		useOutside)},
 	{"-Dorg.apache.activemq.audit=", differs("there is no audit.log",

@@ -36,6 +36,7 @@ type Operations interface {
 	Network
 	Membership
 	Access
+	MBeans
 	// Backup writes a backup of the store as it is now; see package backup.
 	Backup(ctx context.Context, w io.Writer) error
 	// Clients lists the connections, consumers and producers.

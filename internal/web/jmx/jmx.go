@@ -56,14 +56,20 @@ type Options struct {
 	// Login checks credentials, which are "" if the client has sent none. The text of the error goes
 	// to the client.
 	Login func(user, password string, from netip.AddrPort) (Operator, error)
-	// TLS, unless it is nil, is required for logins and sessions. The registry also answers without
-	// TLS, because most clients expect that.
-	TLS *tls.Config
-	// PublicHost and PublicPort are the address that the stubs tell clients to connect to. The default
-	// of each is that of the socket on which a client has asked.
-	PublicHost string
+	// TLS, unless it is nil, is required for logins and sessions. Without RegistryNeedsTLS, the
+	// registry also answers in clear text, because most clients expect that.
+	TLS              *tls.Config
+	RegistryNeedsTLS bool
+	// PublicHost returns the host that the stubs tell a client to connect to, given the address on
+	// which the client has asked. If it is nil, the stubs name that address.
+	PublicHost func(local netip.Addr) string
+	// PublicPort is the port in the stubs. The default is the one on which the client has asked.
 	PublicPort int
-	Log        *slog.Logger
+	// Path is a name of the server in the registry, in addition to BoundName. It may be "".
+	Path string
+	// Domain is that of mbean.Options.
+	Domain string
+	Log    *slog.Logger
 }
 
 // Server answers the connections of one port.
@@ -84,7 +90,8 @@ func New(subject operate.Subject, o Options) *Server {
 
 // SetSubject replaces the subject, as when a slave takes over. The sessions go on.
 func (s *Server) SetSubject(subject operate.Subject) {
-	s.beans.Store(mbean.NewServer(subject, mbean.Options{Log: s.options.Log, Stoppable: true}))
+	s.beans.Store(mbean.NewServer(subject, mbean.Options{Log: s.options.Log, Stoppable: true,
+		Domain: s.options.Domain}))
 }
 
 // peer is one socket of a client.

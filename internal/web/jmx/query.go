@@ -94,6 +94,12 @@ func (c *compiler) condition(v serial.Value) condition {
 			o.Field("val"), list...)
 	case "MatchQueryExp":
 		return c.match(o)
+	case "InstanceOfQueryExp":
+		className := c.operand(o.Field("classNameValue"))
+		return func(b mbean.Bean) (bool, bool) {
+			name, isText := className(b).(string)
+			return b.Class.Implements(name), isText
+		}
 	}
 	c.refuse(kind)
 	return nil
@@ -147,9 +153,17 @@ func (c *compiler) operand(v serial.Value) operand {
 	switch kind {
 	case "NumericValueExp", "StringValueExp", "BooleanValueExp":
 		return func(mbean.Bean) serial.Value { return o.Field("val") }
-	case "AttributeValueExp":
+	case "ClassAttributeValueExp":
+		return func(b mbean.Bean) serial.Value { return b.Class.Name }
+	case "AttributeValueExp", "QualifiedAttributeValueExp":
 		name, _ := o.Field("attr").(string)
-		return func(b mbean.Bean) serial.Value { return toJava(c.view.Values(b, []string{name})[name]) }
+		className, isQualified := o.Field("className").(string)
+		return func(b mbean.Bean) serial.Value {
+			if isQualified && className != b.Class.Name {
+				return nil
+			}
+			return toJava(c.view.Values(b, []string{name})[name])
+		}
 	}
 	c.refuse(kind)
 	return nil

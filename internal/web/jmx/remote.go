@@ -76,6 +76,8 @@ func (c *call) route(next *rmi.Call) (*method, *exception) {
 	}
 	var m *method
 	switch {
+	case c.server.options.RegistryNeedsTLS && !c.Secure:
+		return nil, throw(rmi.AccessException, "this JMX port requires TLS, also for its registry")
 	case next.Object == rmi.Registry:
 		m = numbered(registryMethods)
 	case next.Object == rmi.Collector:
@@ -100,13 +102,15 @@ func (c *call) route(next *rmi.Call) (*method, *exception) {
 	return m, nil
 }
 
-func listNames(*call) (serial.Value, error) {
-	return serial.ArrayOf("java.lang.String", BoundName), nil
+func listNames(c *call) (serial.Value, error) {
+	return serial.ArrayOf("java.lang.String", c.server.boundName()), nil
 }
 
+func (s *Server) boundName() string { return cmp.Or(s.options.Path, BoundName) }
+
 func lookUp(c *call) (serial.Value, error) {
-	if c.text(0) != BoundName {
-		return nil, throw(rmi.NotBoundException, "%.100s; end the URL with /%s", c.text(0), BoundName)
+	if name := c.server.boundName(); c.text(0) != name && c.text(0) != BoundName {
+		return nil, throw(rmi.NotBoundException, "%.100s; end the URL with /%s", c.text(0), name)
 	}
 	return c.stub(serverStub, serverID), nil
 }
@@ -121,6 +125,10 @@ func renewLeases(c *call) (serial.Value, error) {
 
 func (p *peer) stub(c *serial.Class, id rmi.ObjectID) *serial.Object {
 	o := &p.server.options
-	return rmi.Stub(c, rmi.Endpoint{Host: cmp.Or(o.PublicHost, p.local.Addr().String()),
-		Port: cmp.Or(o.PublicPort, int(p.local.Port())), TLS: o.TLS != nil}, id)
+	host := p.local.Addr().String()
+	if o.PublicHost != nil {
+		host = o.PublicHost(p.local.Addr())
+	}
+	return rmi.Stub(c, rmi.Endpoint{Host: host, Port: cmp.Or(o.PublicPort, int(p.local.Port())),
+		TLS: o.TLS != nil}, id)
 }

@@ -1,14 +1,12 @@
 package mbean
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"hopwire/client"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -16,6 +14,10 @@ import (
 )
 
 const jmxPackage = "org.apache.activemq.broker.jmx."
+
+// servedVersion is the version of ActiveMQ whose names the MBeans have. Tools such as JMSToolBox
+// read its first two numbers to choose the names that they ask for.
+const servedVersion = "6.3.3"
 
 func brokerBeans(v *View, _ ObjectName) []Bean {
 	c, stoppable := brokerClass, stoppableBrokerClass
@@ -50,7 +52,9 @@ func withStop(c Class) *Class {
 // identityAttributes are all that a broker has while it waits to start.
 var identityAttributes = []Attribute{
 	attr("BrokerName", func(v *View) string { return v.identity().broker }),
-	attr("BrokerVersion", func(v *View) string { return v.identity().version }),
+	attr("BrokerVersion", func(v *View) string {
+		return servedVersion + "-hopwire-" + v.identity().version
+	}),
 	attr("Slave", func(v *View) bool { return v.ops == nil }),
 }
 
@@ -64,11 +68,12 @@ var brokerClass = &Class{Name: jmxPackage + "BrokerView", Description: "The brok
 		listAttributes("TemporaryTopic", operate.TempTopic)),
 	Operations: brokerOperations,
 	Omitted: strings.Fields(`DedicatedTaskRunner MaxUncommittedCount TotalMaxUncommittedExceededCount
-		VirtualThreadTaskRunner VMURL`),
+		VirtualThreadTaskRunner`),
 }
 
 var brokerAttributes = []Attribute{
 	attr("BrokerId", func(v *View) string { return v.status().ID }),
+	attr("VMURL", func(v *View) string { return "vm://" + v.identity().broker }),
 	attr("Uptime", func(v *View) string { return uptimeText(v.status().UptimeMs) }),
 	attr("UptimeMillis", func(v *View) int64 { return v.status().UptimeMs }),
 	attr("Persistent", func(v *View) bool { return v.status().Persistent }),
@@ -111,7 +116,7 @@ var brokerAttributes = []Attribute{
 		return v.subscriptionNames(func(s *subscription) bool { return !s.active })
 	}),
 	attr("DynamicDestinationProducers", func(v *View) []ObjectName {
-		return namesOf(dynamicProducerBeans(v, ObjectName{}))
+		return v.producerNames(isDynamic)
 	}),
 }
 
@@ -138,7 +143,7 @@ func storePercent(v *View) int {
 }
 
 func tempPercent(v *View) int {
-	return operate.Percent(v.status().TempBytes, v.status().TempLimitBytes)
+	return operate.Percent(v.tempUsage().UsedBytes, v.tempUsage().LimitBytes)
 }
 
 func schedulerPercent(v *View) int {
@@ -167,9 +172,9 @@ func listAttributes(prefix string, kind operate.Kind) []Attribute {
 			})
 		}),
 		attr(prefix+"Producers", func(v *View) []ObjectName {
-			return namesOf(v.producers(func(p *operate.Producer) bool {
+			return v.producerNames(func(p *operate.Producer) bool {
 				return strings.HasPrefix(p.Destination, scheme)
-			}))
+			})
 		}),
 	}
 }
@@ -259,28 +264,11 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// createDurable subscribes as a client without a login, and disconnects.
 func createDurable(v *View, a arguments) (ObjectName, error) {
 	clientID, name, topic := a.text("clientId"), a.text("subscriberName"), a.text("topicName")
 	if clientID == "" || name == "" || topic == "" {
 		return ObjectName{}, BadRequest("the client id, the subscription and the topic need a name")
 	}
-	if err := manage.MayChange(v.ctx); err != nil {
-		return ObjectName{}, err
-	}
-	conn, err := operate.Connect(v.ctx, v.ops, client.WithClientID(clientID))
-	if err != nil {
-		return ObjectName{}, err
-	}
-	session, err := conn.Session(v.ctx, client.ClientAck)
-	if err == nil {
-		_, err = session.Consumer(v.ctx, client.Topic(topic), client.WithDurable(name),
-			client.WithSelector(a.text("selector")), client.WithPrefetchSize(0))
-	}
-	if err = cmp.Or(err, conn.Close(v.ctx)); err != nil {
-		return ObjectName{}, err
-	}
-	v.server.log.Info("durable subscription created", "clientId", clientID, "name", name,
-		"destination", "topic://"+topic, "by", manage.Operator(v.ctx))
-	return v.subscriptionName("topic://"+topic, clientID, durableID(clientID, name)), nil
+	err := v.ops.CreateDurable(v.ctx, clientID, name, topic, a.text("selector"))
+	return v.subscriptionName("topic://"+topic, clientID, durableID(clientID, name)), err
 }

@@ -131,8 +131,8 @@ func splitSignature(signature string) (name string, list []string, found bool) {
 
 // Implements reports whether the class is the named Java class, or implements that interface.
 func (c *Class) Implements(name string) bool {
-	return name == c.Name || slices.Contains(c.Interfaces, name) ||
-		name == c.Name+"MBean" && strings.HasPrefix(name, jmxPackage)
+	return name == c.Name || name == "java.lang.Object" || slices.Contains(c.Interfaces, name) ||
+		(name == c.Name+"MBean" && strings.HasPrefix(name, jmxPackage))
 }
 
 // Attribute finds an attribute by its name.

@@ -2,13 +2,12 @@ package mbean
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -16,100 +15,44 @@ import (
 type subscription struct {
 	v *View
 	operate.Consumer
-	name    ObjectName
-	durable *manage.Subscription // nil unless it is durable
-	active  bool                 // it has a consumer
+	durable    *operate.DurableCounts // nil unless it is durable
+	active     bool                   // it has a consumer
+	connection *operate.Connection    // nil unless it has a client's consumer
 }
 
-// subscriptions are all subscriptions of a broker, indexed by destination.
-type subscriptions struct {
-	all      []*subscription
-	single   map[message.Destination][]ObjectName
-	patterns []*subscription // those of a pattern or a list
-}
+const durablePrefix = "Durable("
 
-func durableID(clientID, name string) string { return "Durable(" + clientID + ":" + name + ")" }
+func durableID(clientID, name string) string { return durablePrefix + clientID + ":" + name + ")" }
 
 func (v *View) subscriptionName(destination, clientID, consumerID string) ObjectName {
 	return v.destinationName(parseDestination(destination)).with("endpoint", "Consumer",
 		"clientId", clientID, "consumerId", consumerID)
 }
 
-func (v *View) subscriptions() *subscriptions {
-	return ask(v, &v.subscriptionsOnce, func(ctx context.Context) (*subscriptions, error) {
-		durables, err := v.ops.Durables(ctx)
-		if err != nil {
-			return nil, err
-		}
-		out := &subscriptions{single: map[message.Destination][]ObjectName{}}
-		online := map[[2]string]operate.Consumer{}
-		for _, c := range v.clients().Consumers {
-			if c.Subscription != "" {
-				online[[2]string{c.ClientID, c.Subscription}] = c
-			} else {
-				out.add(&subscription{v: v, Consumer: c, active: true}, c.ID)
-			}
-		}
-		for i := range durables {
-			d := &durables[i]
-			c := online[[2]string{d.ClientID, d.Name}]
-			c.ClientID, c.Subscription, c.Destination, c.Selector = d.ClientID, d.Name, d.Destination,
-				d.Selector
-			c.NoLocal, c.Unacknowledged = d.NoLocal, int64(d.InFlight)
-			c.Pending, c.Acknowledged = d.Size-c.Unacknowledged, d.Dequeued
-			c.Dispatched = d.Dispatched // the consumer's own count ends with its connection
-			out.add(&subscription{v: v, Consumer: c, durable: d, active: d.Consumer != ""},
-				durableID(d.ClientID, d.Name))
-		}
-		if v.err != nil {
-			return nil, v.err
-		}
-		return out, nil
-	})
-}
-
-func (l *subscriptions) add(s *subscription, consumerID string) {
-	s.name = s.v.subscriptionName(s.Destination, s.ClientID, consumerID)
-	l.all = append(l.all, s)
-	if d := parseDestination(s.Destination); d.IsPattern() || d.IsComposite() {
-		l.patterns = append(l.patterns, s)
-	} else {
-		l.single[d] = append(l.single[d], s.name)
+func (s *subscription) bean() Bean {
+	id, c := s.ID, subscriptionClass
+	switch {
+	case s.durable != nil && s.active:
+		id, c = durableID(s.ClientID, s.Subscription), durableClass
+	case s.durable != nil:
+		id, c = durableID(s.ClientID, s.Subscription), inactiveDurableClass()
+	case parseDestination(s.Destination).IsTopic():
+		c = topicSubscriptionClass
 	}
-}
-
-// of returns the names of the subscriptions that consume from a destination.
-func (l *subscriptions) of(d message.Destination) []ObjectName {
-	names := slices.Clip(l.single[d])
-	for _, s := range l.patterns {
-		if s.v.Spend(1) && covers(parseDestination(s.Destination), d) {
-			names = append(names, s.name)
-		}
-	}
-	return names
+	return Bean{s.v.subscriptionName(s.Destination, s.ClientID, id), c, s}
 }
 
 func (v *View) subscriptionNames(keep func(*subscription) bool) (names []ObjectName) {
-	for _, s := range v.subscriptions().all {
-		if keep(s) {
-			names = append(names, s.name)
+	for _, b := range v.endpoints(operate.EndpointQuery{}).subscriptions {
+		if keep(b.state.(*subscription)) {
+			names = append(names, b.Name)
 		}
 	}
 	return names
 }
 
-func subscriptionBeans(v *View, _ ObjectName) (beans []Bean) {
-	for _, s := range v.subscriptions().all {
-		c := subscriptionClass
-		switch {
-		case s.durable != nil:
-			c = durableClass
-		case parseDestination(s.Destination).IsTopic():
-			c = topicSubscriptionClass
-		}
-		beans = append(beans, Bean{s.name, c, s})
-	}
-	return beans
+func subscriptionBeans(v *View, pattern ObjectName) []Bean {
+	return v.endpoints(endpointQuery(pattern, "consumerId")).subscriptions
 }
 
 // splitID splits the id of a consumer or producer, which is CONNECTION:SESSION:VALUE.
@@ -170,12 +113,12 @@ var subscriptionAttributes = slices.Concat(
 		attr("Selector", func(s *subscription) Nullable { return Nullable(s.Selector) }),
 		attr("Active", func(s *subscription) bool { return s.active }),
 		attr("Durable", func(s *subscription) bool { return s.durable != nil }),
-		attr("Network", func(s *subscription) bool { return s.durable != nil && s.durable.Peer != "" }),
+		attr("Network", func(s *subscription) bool { return s.durable != nil && s.durable.ForPeer }),
 		attr("Exclusive", func(s *subscription) bool { return s.Exclusive }),
 		attr("NoLocal", func(s *subscription) bool { return s.NoLocal }),
 		attr("Retroactive", func(s *subscription) bool { return s.Retroactive }),
 		attr("Priority", func(s *subscription) int8 { return s.Priority }),
-		attr("SlowConsumer", func(s *subscription) bool { return s.Slow }),
+		attr("SlowConsumer", isSlow),
 		attr("PrefetchSize", func(s *subscription) int { return s.Prefetch }),
 		attr("PendingQueueSize", func(s *subscription) int { return int(s.Pending) }),
 		attr("DispatchedQueueSize", func(s *subscription) int { return int(s.Unacknowledged) }),
@@ -191,10 +134,22 @@ var subscriptionAttributes = slices.Concat(
 		attr("DequeueCounter", func(s *subscription) int64 { return s.Acknowledged }),
 		attr("ConsumedCount", func(s *subscription) int64 { return s.Acknowledged }),
 		attr("Connection", func(s *subscription) *ObjectName {
-			connection, _, _ := splitID(s.ID)
-			return s.v.endpointsOf(connection).connection
+			if s.connection == nil {
+				return nil
+			}
+			return new(s.v.connectionName(s.connection, "clientId", s.connection.ClientID))
 		}),
 	})
+
+// isSlow is also true, as in ActiveMQ, for a queue's consumer whose prefetch is full while further
+// messages wait.
+func isSlow(s *subscription) bool {
+	if s.Slow || s.Prefetch == 0 || s.Unacknowledged < int64(s.Prefetch) {
+		return s.Slow
+	}
+	d, err := s.v.ops.Destination(s.v.ctx, s.Destination) // it fails for a wildcard
+	return err == nil && d.Size > d.Unacknowledged
+}
 
 var omittedOfSubscription = []string{"DispatchAsync", "MaximumPendingMessageLimit"}
 
@@ -220,22 +175,27 @@ var durableClass = &Class{Name: jmxPackage + "DurableSubscriptionView",
 	Omitted: slices.Concat(omittedOfSubscription, []string{"CursorFull", "CursorMemoryUsage",
 		"CursorPercentUsage"})}
 
-func producerBeans(v *View, _ ObjectName) []Bean {
-	return v.producers(func(p *operate.Producer) bool { return p.Destination != "" })
+var inactiveDurableClass = sync.OnceValue(func() *Class {
+	c := *durableClass
+	c.Name = jmxPackage + "InactiveDurableSubscriptionView"
+	c.Interfaces = []string{jmxPackage + "SubscriptionViewMBean", durableClass.Name + "MBean"}
+	return &c
+})
+
+func producerBeans(v *View, pattern ObjectName) []Bean {
+	return v.endpoints(endpointQuery(pattern, "producerId")).producersThat(hasDestination)
 }
 
-func dynamicProducerBeans(v *View, _ ObjectName) []Bean {
-	return v.producers(func(p *operate.Producer) bool { return p.Destination == "" })
+func dynamicProducerBeans(v *View, pattern ObjectName) []Bean {
+	return v.endpoints(endpointQuery(pattern, "producerId")).producersThat(isDynamic)
 }
 
-func (v *View) producers(keep func(*operate.Producer) bool) (beans []Bean) {
-	list := v.clients().Producers
-	for i := range list {
-		if p := &list[i]; keep(p) {
-			beans = append(beans, Bean{v.producerName(p), producerClass, p})
-		}
-	}
-	return beans
+func hasDestination(p *operate.Producer) bool { return p.Destination != "" }
+
+func isDynamic(p *operate.Producer) bool { return p.Destination == "" }
+
+func (v *View) producerNames(keep func(*operate.Producer) bool) []ObjectName {
+	return namesOf(v.endpoints(operate.EndpointQuery{}).producersThat(keep))
 }
 
 func (v *View) producerName(p *operate.Producer) ObjectName {

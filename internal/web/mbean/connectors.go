@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
@@ -28,12 +29,18 @@ func connectorBeans(v *View, _ ObjectName) (beans []Bean) {
 }
 
 func countConnections(c connector) (n int) {
-	for _, x := range c.v.clients().Connections {
+	for _, x := range c.v.endpoints(operate.EndpointQuery{Part: operate.NoEndpoints}).connections {
 		if x.Connector == c.Name {
 			n++
 		}
 	}
 	return n
+}
+
+func setConnector(isOpen bool) func(connector, arguments) error {
+	return func(c connector, _ arguments) error {
+		return c.v.ops.SetTransportConnector(c.v.ctx, c.Name, isOpen)
+	}
 }
 
 var connectorClass = &Class{Name: jmxPackage + "ConnectorView",
@@ -42,12 +49,14 @@ var connectorClass = &Class{Name: jmxPackage + "ConnectorView",
 		attr("Name", func(c connector) string { return c.Name }),
 		attr("BrokerName", func(c connector) string { return c.v.identity().broker }),
 		attr("URI", func(c connector) string { return c.Address }),
-		attr("Started", func(connector) bool { return true }), // only open ports are listed
+		attr("Started", func(c connector) bool { return c.v.ops.IsTransportConnectorOpen(c.Name) }),
 		attr("StatisticsEnabled", func(connector) bool { return true }),
 		attr("ConnectionCount", countConnections),
 	},
-	Operations: op(func(c connector, _ arguments) (int, error) { return countConnections(c), nil },
-		"connectionCount()"),
+	Operations: slices.Concat(
+		op(func(c connector, _ arguments) (int, error) { return countConnections(c), nil },
+			"connectionCount()"),
+		action(setConnector(true), "start()"), action(setConnector(false), "stop()")),
 	Omitted: strings.Fields(`AllowLinkStealingEnabled AuditNetworkProducers AutoStart BrokerInfoString
 		ConnectURI DiscoveryURI EnableStatusMonitor MaxConnectionExceededCount
 		MaximumConsumersAllowedPerConnection MaximumProducersAllowedPerConnection PublishableConnectURI
@@ -72,8 +81,15 @@ func (v *View) connectionName(c *operate.Connection, viewType, name string) Obje
 	return v.connectorName(c.Connector).with("connectionViewType", viewType, "connectionName", name)
 }
 
-func connectionBeans(v *View, _ ObjectName) (beans []Bean) {
-	list := v.clients().Connections
+func connectionBeans(v *View, pattern ObjectName) (beans []Bean) {
+	q := operate.EndpointQuery{Part: operate.NoEndpoints}
+	switch name := pattern.literal("connectionName"); pattern.literal("connectionViewType") {
+	case "clientId":
+		q.ClientID = name
+	case "remoteAddress":
+		_, q.Address, _ = strings.Cut(name, "//")
+	}
+	list := v.endpoints(q).connections
 	for i := range list {
 		c := connection{v, &list[i]}
 		beans = append(beans,
@@ -84,40 +100,9 @@ func connectionBeans(v *View, _ ObjectName) (beans []Bean) {
 	return beans
 }
 
-// endpoints are the names of the MBeans of one connection.
-type endpoints struct {
-	connection           *ObjectName
-	consumers, producers []ObjectName
-}
-
-// endpointsOf returns the MBeans of the connection with that id.
-func (v *View) endpointsOf(id string) endpoints {
-	if v.endpointsOnce != nil {
-		return v.endpointsOnce[id]
-	}
-	all, clients := map[string]endpoints{}, v.clients()
-	for i := range clients.Connections {
-		c := &clients.Connections[i]
-		all[c.ID] = endpoints{connection: new(v.connectionName(c, "clientId", c.ClientID))}
-	}
-	for _, s := range v.subscriptions().all {
-		owner, _, _ := splitID(s.ID)
-		e := all[owner]
-		e.consumers = append(e.consumers, s.name)
-		all[owner] = e
-	}
-	for i := range clients.Producers {
-		if p := &clients.Producers[i]; p.Destination != "" { // ActiveMQ leaves out the others
-			owner, _, _ := splitID(p.ID)
-			e := all[owner]
-			e.producers = append(e.producers, v.producerName(p))
-			all[owner] = e
-		}
-	}
-	if v.err == nil {
-		v.endpointsOnce = all
-	}
-	return all[id]
+// endpoints returns the connection's consumers and producers.
+func (c connection) endpoints() *endpoints {
+	return c.v.endpoints(operate.EndpointQuery{Connection: message.ConnectionID(c.ID)})
 }
 
 var connectionClass = &Class{Name: jmxPackage + "ConnectionView", Description: "A connection",
@@ -131,8 +116,12 @@ var connectionClass = &Class{Name: jmxPackage + "ConnectionView", Description: "
 		attr("ConnectedTimestamp", func(c connection) int64 { return c.v.nowMs - c.SinceMs }),
 		attr("FaultTolerantConnection", func(c connection) bool { return c.Failover }),
 		attr("NetworkConnection", func(c connection) bool { return c.Peer != "" }),
-		attr("Consumers", func(c connection) []ObjectName { return c.v.endpointsOf(c.ID).consumers }),
-		attr("Producers", func(c connection) []ObjectName { return c.v.endpointsOf(c.ID).producers }),
+		attr("Consumers", func(c connection) []ObjectName {
+			return namesOf(c.endpoints().subscriptions)
+		}),
+		attr("Producers", func(c connection) []ObjectName {
+			return namesOf(c.endpoints().producersThat(hasDestination)) // ActiveMQ leaves out the others
+		}),
 	},
 	Operations: action(func(c connection, _ arguments) error {
 		return c.v.ops.CloseConnection(c.v.ctx, c.ID)

@@ -129,7 +129,7 @@ var destinationAttributes = []Attribute{
 			return d.v.ops.SetLimit(d.v.ctx, operate.MemoryLimit, d.Name, bytes)
 		}),
 	// All destinations share the broker's temp store, as in ActiveMQ.
-	attr("TempUsageLimit", func(d destination) int64 { return d.v.status().TempLimitBytes }),
+	attr("TempUsageLimit", func(d destination) int64 { return d.v.tempUsage().LimitBytes }),
 	attr("TempUsagePercentUsage", func(d destination) int { return tempPercent(d.v) }),
 	attr("AverageEnqueueTime", func(d destination) float64 { return d.EnqueueMs.Average() }),
 	attr("MinEnqueueTime", func(d destination) int64 { return d.EnqueueMs.Min }),
@@ -150,7 +150,8 @@ var destinationAttributes = []Attribute{
 		if d.Subscriptions == 0 {
 			return nil
 		}
-		return d.v.subscriptions().of(parseDestination(d.Name))
+		q := operate.EndpointQuery{Destination: parseDestination(d.Name)}
+		return namesOf(d.v.endpoints(q).subscriptions)
 	}),
 }
 

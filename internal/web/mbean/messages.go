@@ -59,8 +59,8 @@ func purge(d destination, a arguments) error {
 	if err != nil || r.Done > 0 || r.Transacted+forwarded == 0 {
 		return err
 	}
-	return message.Errorf(message.IllegalState, "no message of %s was removed: transactions hold %d,"+
-		" and %d are on their way to another broker; hopwire explain %s names their holders", d.Name,
+	return message.Errorf(message.IllegalState, "no message of %s was removed: %d in transactions,"+
+		" %d on the way to another broker; hopwire explain %s names their holders", d.Name,
 		r.Transacted, forwarded, d.PhysicalName)
 }
 

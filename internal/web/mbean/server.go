@@ -29,6 +29,8 @@ type Options struct {
 	Log *slog.Logger
 	// Stoppable gives the broker's MBean the operations that stop it.
 	Stoppable bool
+	// Domain is the broker's jmxDomainName, or "" for ActiveMQ's default.
+	Domain string
 }
 
 // Server has the MBeans of one subject. It is safe for concurrent use.
@@ -36,6 +38,7 @@ type Server struct {
 	subject   operate.Subject
 	log       *slog.Logger
 	stoppable bool
+	domain    string
 	process   process
 	identity  atomic.Pointer[identity]
 }
@@ -43,12 +46,12 @@ type Server struct {
 // NewServer returns the MBeans of a subject.
 func NewServer(subject operate.Subject, o Options) *Server {
 	return &Server{subject: subject, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
-		stoppable: o.Stoppable}
+		stoppable: o.Stoppable, domain: cmp.Or(o.Domain, activeMQDomain)}
 }
 
 // View returns a view for one request. Browsed messages count as used memory until ctx ends.
 func (s *Server) View(ctx context.Context) *View {
-	v := &View{ctx: ctx, server: s, nowMs: time.Now().UnixMilli()}
+	v := &View{ctx: ctx, server: s, domain: s.domain, nowMs: time.Now().UnixMilli()}
 	v.ops, _ = s.subject.Operations() // a slave has none, and only a Broker MBean
 	return v
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
@@ -21,6 +20,7 @@ type View struct {
 	ctx    context.Context
 	server *Server
 	ops    operate.Operations // nil while the broker waits to start
+	domain string             // of the names of the broker's MBeans; see Find
 	nowMs  int64              // when the request began, since 1970
 	err    error
 	spent  int // see MaxValues
@@ -28,13 +28,12 @@ type View struct {
 }
 
 type cache struct {
-	overviewOnce      *operate.Overview
-	settingsOnce      *operate.Settings
-	clientsOnce       *operate.Clients
-	jobsOnce          *manage.List[operate.Job]
-	destinationLists  map[operate.Kind][]operate.Destination
-	subscriptionsOnce *subscriptions
-	endpointsOnce     map[string]endpoints
+	overviewOnce     *operate.Overview
+	settingsOnce     *operate.Settings
+	tempUsageOnce    *operate.TempSpace
+	jobsOnce         *manage.List[operate.Job]
+	destinationLists map[operate.Kind][]operate.Destination
+	endpointLists    map[operate.EndpointQuery]*endpoints
 }
 
 // forget drops the answers that a change has outdated.
@@ -51,11 +50,11 @@ func ask[T any](v *View, slot **T, query func(context.Context) (*T, error)) *T {
 	return *slot
 }
 
-func (v *View) overview() *operate.Overview { return ask(v, &v.overviewOnce, v.ops.Overview) }
-func (v *View) settings() *operate.Settings { return ask(v, &v.settingsOnce, v.ops.Settings) }
-func (v *View) clients() *operate.Clients   { return ask(v, &v.clientsOnce, v.ops.Clients) }
-func (v *View) status() *manage.Status      { return &v.overview().Status }
-func (v *View) counts() *operate.Counts     { return &v.overview().Counts }
+func (v *View) overview() *operate.Overview   { return ask(v, &v.overviewOnce, v.ops.Overview) }
+func (v *View) settings() *operate.Settings   { return ask(v, &v.settingsOnce, v.ops.Settings) }
+func (v *View) tempUsage() *operate.TempSpace { return ask(v, &v.tempUsageOnce, v.ops.TempUsage) }
+func (v *View) status() *manage.Status        { return &v.overview().Status }
+func (v *View) counts() *operate.Counts       { return &v.overview().Counts }
 
 func (v *View) jobs() []operate.Job {
 	return *ask(v, &v.jobsOnce, func(ctx context.Context) (*manage.List[operate.Job], error) {
@@ -130,7 +129,11 @@ func (v *View) identity() *identity {
 }
 
 // name returns the name of an MBean of the broker.
-func (v *View) name(pairs ...string) ObjectName { return v.identity().name.with(pairs...) }
+func (v *View) name(pairs ...string) ObjectName {
+	name := v.identity().name.with(pairs...)
+	name.domain = v.domain
+	return name
+}
 
 const activeMQDomain = "org.apache.activemq"
 
@@ -162,13 +165,24 @@ func families() []family {
 
 // Find returns the MBeans that a name or pattern matches. It does not ask the broker about
 // families that the pattern cannot match.
+//
+// A broker with a jmxDomainName answers in ActiveMQ's default domain too. A pattern that matches
+// both domains finds each MBean once, so that no tool counts a queue twice.
 func (v *View) Find(pattern ObjectName) []Bean {
 	var beans []Bean
 	if pattern.domain != activeMQDomain {
 		beans = processBeans(&v.server.process)
 	}
+	domain := v.server.domain
+	if !Glob(pattern.domain, domain) {
+		domain = activeMQDomain
+	}
+	if domain != v.domain {
+		v.domain = domain
+		v.endpointLists = nil // they contain names
+	}
 	switch {
-	case !Glob(pattern.domain, activeMQDomain):
+	case !Glob(pattern.domain, domain):
 	case v.ops == nil:
 		beans = append(beans, brokerBeans(v, pattern)...)
 	default:
@@ -179,7 +193,9 @@ func (v *View) Find(pattern ObjectName) []Bean {
 			}
 		})
 		for i, f := range families() {
-			if pattern.Matches(id.templates[i]) {
+			template := id.templates[i]
+			template.domain = domain
+			if pattern.Matches(template) {
 				beans = append(beans, f.beans(v, pattern)...)
 			}
 		}
@@ -230,9 +246,4 @@ func (v *View) destinationName(d message.Destination) ObjectName {
 		}
 	}
 	return v.name("destinationType", typeName, "destinationName", d.Name)
-}
-
-// covers reports whether a consumer's destination, which may be a pattern or a list, includes d.
-func covers(consumed, d message.Destination) bool {
-	return policy.List(consumed.Split()).Matches(d)
 }

@@ -7,7 +7,8 @@ import javax.management.remote.*;
  * A JMX client with only the JDK's classes. It answers each line of its input with one line:
  *
  *   connect URL [USER PASSWORD] | connect-tls URL USER PASSWORD | get MBEAN ATTRIBUTE | set MBEAN ATTRIBUTE LONG |
- *   invoke MBEAN OPERATION [STRING] | stop MBEAN | unregister MBEAN | listen MBEAN | query | unbind PORT | stub PORT
+ *   invoke MBEAN OPERATION [STRING] | stop MBEAN | unregister MBEAN | listen MBEAN | query |
+ *   names PATTERN | unbind PORT | stub PORT
  */
 public class Operator {
   static MBeanServerConnection server;
@@ -48,7 +49,8 @@ public class Operator {
       case "stop" -> server.invoke(new ObjectName(w[1]), "terminateJVM", new Object[] {0}, new String[] {"int"});
       case "unregister" -> server.unregisterMBean(new ObjectName(w[1]));
       case "listen" -> server.addNotificationListener(new ObjectName(w[1]), (n, handback) -> {}, null, null);
-      case "query" -> server.queryNames(null, Query.eq(Query.classattr(), Query.value("x")));
+      case "query" -> server.queryNames(null, Query.eq(Query.plus(Query.attr("QueueSize"), Query.value(1)), Query.value(2)));
+      case "names" -> { return new TreeSet<>(server.queryNames(new ObjectName(w[1]), null)); }
       case "unbind" -> java.rmi.registry.LocateRegistry.getRegistry("127.0.0.1", Integer.parseInt(w[1])).unbind("jmxrmi");
       case "stub" -> { return java.rmi.registry.LocateRegistry.getRegistry("127.0.0.1", Integer.parseInt(w[1])).lookup("jmxrmi"); }
       default -> throw new IllegalArgumentException(w[0]);

@@ -99,6 +99,10 @@ public class Views {
       Query.or(Query.eq(Query.attr("Paused"), Query.value(true)), Query.geq(Query.attr("QueueSize"), Query.value(5.5))),
       Query.between(Query.attr("QueueSize"), Query.value(1), Query.value(6)),
       Query.in(Query.attr("Name"), new ValueExp[] {Query.value("x"), Query.value("J.IN")}),
+      Query.isInstanceOf(Query.value("org.apache.activemq.broker.jmx.QueueViewMBean")),
+      Query.isInstanceOf(Query.value("org.apache.activemq.broker.jmx.BrokerViewMBean")),
+      Query.eq(Query.classattr(), Query.value("org.apache.activemq.broker.jmx.QueueView")),
+      Query.eq(Query.attr("org.apache.activemq.broker.jmx.QueueView", "Name"), Query.value("J.IN")),
       Query.not(Query.eq(Query.attr("Absent"), Query.value(1)))};
     for (QueryExp query : queries) show("queryNames " + query, () -> server.queryNames(all, query));
     ObjectName in = name(QUEUE + "J.IN");

@@ -11,7 +11,7 @@ import (
 const noMessage = math.MaxInt64
 
 // readFirstTimestamp calls done with the time at which the broker received the oldest message of a
-// queue, or of a topic's durable subscriptions. It calls done at once unless it must read the store.
+// queue, or of a topic's durable subscriptions. The call is immediate unless the store is read.
 func (p *Plugin) readFirstTimestamp(d *dest.Destination, done func(ms int64)) {
 	queues := []*dest.Destination{d}
 	for _, b := range d.Bindings {
