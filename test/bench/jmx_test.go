@@ -5,44 +5,72 @@ import (
 	"strconv"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/must"
 )
 
-// TestMeasureJMX compares a scrape of 1,000 queues over JMX with one of ActiveMQ. Both brokers give
-// the same twelve attributes of each queue.
+// TestMeasureJMX compares the broker's CPU time for a scrape over JMX with ActiveMQ's. The scrape
+// reads all attributes of all queues, or of their consumers. Each queue has one consumer, which
+// holds one message.
 func TestMeasureJMX(t *testing.T) {
-	const (
-		queues, attributes = 1000, 12
-		warmUps, rounds    = 3, 5 // the JVMs compile during the warm-ups
-	)
+	const warmUps, rounds = 2, 3 // the JVMs compile during the warm-ups
 	l := measuring(t)
 	l.heading()
-	l.columns("scrape of 1,000 queues", "ActiveMQ", "Hopwire")
+	l.columns("CPU for a scrape of all attributes", "ActiveMQ", "Hopwire")
+	var brokers []*broker.Broker
 	var urls []string
 	for _, k := range []broker.Kind{broker.ActiveMQ6, broker.Hopwire} {
 		o, port := l.options(), broker.FreePort(t)
 		o.JVM, o.Flags = broker.JMXOptions(port), []string{"--jmx", strconv.Itoa(port)}
-		l.fill(l.aim(load.Options{Queues: queues, Size: 100}, broker.Start(t, k, o)), queues)
-		urls = append(urls, broker.JMXURL(port))
+		brokers, urls = append(brokers, broker.Start(t, k, o)), append(urls, broker.JMXURL(port))
 	}
 	c := l.startJMS(t.TempDir(), "java/Scrape.java")
-	for _, style := range [][2]string{{"single", "as JMXFetch"}, {"bulk", "as jmx_exporter"}} {
-		all := make([]samples, len(urls))
-		for range warmUps + rounds {
-			for i, url := range urls {
-				var ms float64
-				var values int
-				fmt.Fprintln(c.orders, url, style[0])
-				must.Get(fmt.Fscanln(c.counts, &ms, &values))(t)
-				if values != queues*attributes {
-					t.Fatalf("%s has given %d values", url, values)
-				}
-				all[i] = append(all[i], figures{answerTime: ms})
-			}
+	queues := 0
+	for _, size := range []int{500, 5000} {
+		for _, b := range brokers {
+			addHeldQueues(t, b, queues, size)
 		}
-		l.cells(style[1], answerTime.show(all[0][warmUps:].median(answerTime)),
-			answerTime.show(all[1][warmUps:].median(answerTime)))
+		queues = size
+		for _, kind := range [][2]string{{"queues", "destinationType=Queue,destinationName=*"},
+			{"consumers", "destinationType=Queue,endpoint=Consumer,*"}} {
+			all := make([]samples, len(brokers))
+			for range warmUps + rounds {
+				for i, b := range brokers {
+					l.settle(b.PID())
+					before, beans := load.CPU(b.PID()), 0
+					fmt.Fprintln(c.orders, urls[i], "*:type=Broker,brokerName=*,"+kind[1])
+					must.Get(fmt.Fscanln(c.counts, &beans))(t)
+					if beans != queues {
+						t.Fatalf("%s has %d %s", urls[i], beans, kind[0])
+					}
+					used := load.CPU(b.PID()) - before
+					all[i] = append(all[i], figures{answerTime: used.Seconds() * 1e3})
+				}
+			}
+			l.cells(fmt.Sprint(queues, " ", kind[0]),
+				answerTime.show(all[0][warmUps:].median(answerTime)),
+				answerTime.show(all[1][warmUps:].median(answerTime)))
+		}
+	}
+}
+
+// addHeldQueues creates the queues with the numbers from first to below end. A hundred of their
+// consumers share a connection.
+func addHeldQueues(t *testing.T, b *broker.Broker, first, end int) {
+	var session *client.Session
+	var producer *client.Producer
+	for n := first; n < end; n++ {
+		if session == nil || n%100 == 0 {
+			conn := must.Get(client.Dial(t.Context(), b.URL()))(t)
+			t.Cleanup(func() { _ = conn.Close(t.Context()) })
+			session = must.Get(conn.Session(t.Context(), client.ClientAck))(t)
+			producer = must.Get(session.Producer(t.Context(), nil))(t)
+		}
+		queue := client.Queue(fmt.Sprint("held.", n))
+		must.Get(session.Consumer(t.Context(), queue))(t)
+		must.OK(t, producer.Send(t.Context(), client.NewText("m"), client.To(queue),
+			client.NonPersistent()))
 	}
 }
