@@ -82,7 +82,7 @@ func (l *lab) patternOptions(k broker.Kind) broker.Options {
 	o := l.optionsOf(k)
 	o.Attributes += ` schedulerSupport="true"`
 	// By default, ActiveMQ's selectors see only the first 200 messages of a queue.
-	o.Policy += `<policyEntry queue="deep.&gt;" maxPageSize="30000"/>`
+	o.Policy += `<policyEntry queue="deep.&gt;" maxPageSize="30000" maxBrowsePageSize="30000"/>`
 	return o
 }
 

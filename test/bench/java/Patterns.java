@@ -7,12 +7,14 @@ import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
+import jakarta.jms.QueueBrowser;
 import jakarta.jms.Session;
 import jakarta.jms.TemporaryQueue;
 import jakarta.jms.TextMessage;
 import jakarta.jms.Topic;
 import jakarta.jms.XASession;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Scanner;
 import java.util.Set;
@@ -52,7 +54,7 @@ import org.apache.activemq.command.ActiveMQTopic;
  * depth of backlogs.
  */
 public class Patterns {
-    static final int KIB = 1024, PATIENCE_SECONDS = 90;
+    static final int KIB = 1024, DEPTH = 10_000, PATIENCE_SECONDS = 90;
     static final byte[] NOISE = new byte[16 << 20];
     static final ExecutorService THREADS = Executors.newCachedThreadPool();
 
@@ -118,7 +120,16 @@ public class Patterns {
             case "reply" -> requests(null);
             case "correlation" -> requests(queue("deep.replies"));
             case "pick" -> picks(n -> "number = " + n);
-            case "scan" -> picks(n -> "number BETWEEN " + n + " AND " + n);
+            case "range" -> picks(n -> "number BETWEEN " + n + " AND " + n);
+            case "prefix" -> picks(n -> "customer LIKE 'c-" + n + "-%'");
+            case "sum" -> picks(n -> "number + shift = " + (n + 1));
+            case "scan" -> picks(n -> "number + shift + 0 * (amount + due) = " + (n + 1));
+            case "browse" -> browse();
+            case "poll" -> poll();
+            case "ranges" -> subscribersWithRanges();
+            case "stored" -> storeAndConsume();
+            case "lone" -> loneSender();
+            case "acks" -> waitingConsumer();
             case "durable" -> fanOut(false);
             case "virtual" -> fanOut(true);
             case "groups" -> workers("work", (m, n) -> m.setStringProperty("JMSXGroupID", "g" + n));
@@ -318,9 +329,9 @@ public class Patterns {
 
     /** Takes random messages from a deep queue, and replaces them after each hundredth of it. */
     void picks(IntFunction<String> selector) throws Exception {
-        int depth = 20_000 / shrink, batch = Math.max(1, depth / 100);
+        int depth = DEPTH / shrink, batch = Math.max(1, depth / 100);
         Queue deep = queue("deep.orders");
-        fill(deep, depth, (m, n) -> m.setIntProperty("number", n));
+        fill(deep, depth, Patterns::describe);
         List<Integer> waiting = new ArrayList<>(IntStream.range(0, depth).boxed().toList());
         List<Integer> taken = new ArrayList<>();
         Session picking = session(far, false), refilling = session(near, true);
@@ -332,12 +343,139 @@ public class Patterns {
             }
             taken.add(number);
             if (taken.size() == batch) {
-                sendBatch(refilling, producer, batch,
-                        (m, n) -> m.setIntProperty("number", taken.get(n)));
+                sendBatch(refilling, producer, batch, (m, n) -> describe(m, taken.get(n)));
                 waiting.addAll(taken);
                 taken.clear();
             }
             return 1;
+        });
+    }
+
+    /** Sets the nine properties of a message that selectors read. */
+    static void describe(Message m, int n) throws JMSException {
+        m.setIntProperty("number", n);
+        m.setIntProperty("shift", 1);
+        m.setStringProperty("customer", "c-" + n + "-retail");
+        m.setLongProperty("due", System.currentTimeMillis() + TimeUnit.DAYS.toMillis(1));
+        m.setStringProperty("region", "region-" + n % 8);
+        m.setStringProperty("kind", "order");
+        m.setStringProperty("source", "web-shop");
+        m.setDoubleProperty("amount", n * 0.25);
+        m.setBooleanProperty("express", n % 2 == 0);
+    }
+
+    /** Looks at one random message of a deep queue. */
+    void browse() throws Exception {
+        int depth = DEPTH / shrink;
+        Queue deep = queue("deep.orders");
+        fill(deep, depth, Patterns::describe);
+        Session s = session(near, false); // a browser sees only its own broker
+        steps.add(() -> {
+            String selector = "number = " + ThreadLocalRandom.current().nextInt(depth);
+            try (QueueBrowser browser = s.createBrowser(deep, selector)) {
+                if (!Collections.list(browser.getEnumeration()).isEmpty()) {
+                    return 1;
+                }
+            }
+            throw new IllegalStateException("no message for " + selector);
+        });
+    }
+
+    /** Asks a deep queue for a message that is due. Without a prefetch, the broker must answer. */
+    void poll() throws Exception {
+        Queue deep = queue("deep.jobs");
+        fill(deep, DEPTH / shrink, Patterns::describe);
+        Queue pulled = new ActiveMQQueue(deep.getQueueName() + "?consumer.prefetchSize=0");
+        Session s = session(far, false);
+        steps.add(() -> {
+            String selector = "due < " + System.currentTimeMillis();
+            try (MessageConsumer consumer = s.createConsumer(pulled, selector)) {
+                if (consumer.receiveNoWait() != null) {
+                    throw new IllegalStateException("a message for " + selector);
+                }
+            }
+            return 1;
+        });
+    }
+
+    /** Non-persistent messages, each for one of 500 subscribers of a topic. */
+    void subscribersWithRanges() throws Exception {
+        int subscribers = Math.max(5, 500 / shrink);
+        Topic topic = new ActiveMQTopic("prices." + name);
+        Semaphore probed = new Semaphore(0);
+        Session listening = session(far, false);
+        for (int n = 0; n < subscribers; n++) {
+            String selector = "number > " + (n - 1) + " AND number < " + (n + 1);
+            listening.createConsumer(topic, selector).setMessageListener(
+                    m -> (m instanceof TextMessage ? probed : room).release());
+        }
+        Session s = session(near, false);
+        MessageProducer producer = s.createProducer(topic);
+        producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
+        // The near broker hears of the last subscriber last.
+        for (int tries = 0; !probed.tryAcquire(20, TimeUnit.MILLISECONDS); tries++) {
+            if (tries == 50 * PATIENCE_SECONDS) {
+                throw new TimeoutException("the last subscriber gets no message");
+            }
+            Message probe = s.createTextMessage();
+            describe(probe, subscribers - 1);
+            producer.send(probe);
+        }
+        allowAhead(1000);
+        steps.add(() -> {
+            awaitRoom(1);
+            Message m = message(s, KIB);
+            describe(m, ThreadLocalRandom.current().nextInt(subscribers));
+            producer.send(m);
+            return 1;
+        });
+    }
+
+    /** Sends large messages while no consumer is there, and then consumes them. */
+    void storeAndConsume() throws Exception {
+        int count = Math.max(2, 20 / shrink);
+        Queue work = queue("work");
+        Session sending = session(near, false), consuming = session(far, false);
+        MessageProducer producer = sending.createProducer(work);
+        steps.add(() -> {
+            for (int n = 0; n < count; n++) {
+                producer.send(message(sending, 2 * KIB * KIB));
+            }
+            try (MessageConsumer consumer = consuming.createConsumer(work)) {
+                for (int n = 0; n < count; n++) {
+                    receive(consumer);
+                }
+            }
+            return count;
+        });
+    }
+
+    /** One sender that waits for each confirmation, and no consumer. */
+    void loneSender() throws Exception {
+        Session s = session(near, false);
+        MessageProducer producer = s.createProducer(queue("work"));
+        steps.add(() -> {
+            producer.send(message(s, KIB));
+            return 1;
+        });
+    }
+
+    /** One consumer that waits for each acknowledgement. Transactions keep its queue filled. */
+    void waitingConsumer() throws Exception {
+        int batch = Math.max(10, 500 / shrink);
+        Queue work = queue("work");
+        Connection c = connect(far, null);
+        ((ActiveMQConnection) c).setSendAcksAsync(false);
+        MessageConsumer consumer =
+                c.createSession(false, Session.AUTO_ACKNOWLEDGE).createConsumer(work);
+        Session refilling = session(near, true);
+        MessageProducer producer = refilling.createProducer(work);
+        steps.add(() -> {
+            sendBatch(refilling, producer, batch, (m, n) -> {});
+            for (int n = 0; n < batch; n++) {
+                receive(consumer);
+            }
+            return batch;
         });
     }
 
