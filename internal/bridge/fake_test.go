@@ -510,7 +510,7 @@ func (w *world) answerAll(x *message.Throwable) {
 // fakeSelector supports selectors like "color=red". For brevity it compares CorrelationID.
 type fakeSelector struct{ text string }
 
-func (s fakeSelector) Matches(m *message.Message) bool {
+func (s fakeSelector) Matches(m *message.CachedView) bool {
 	_, value, _ := strings.Cut(s.text, "=")
 	return m.CorrelationID == value
 }

@@ -137,6 +137,18 @@ func TestABridgeIsAskedOnlyAboutTheMessagesThatItsSelectorsMayMatch(t *testing.T
 	}
 }
 
+// unindexed is a selector that no index can answer, and that matches nothing.
+const unindexed = "REGEX('x', order)"
+
+func TestARangeReadsOnlyItsMatchFromTheStore(t *testing.T) {
+	p := startPicker(t, 10_000, func(o *Options, _ *policy.Entry) { o.ResidentBytes = 2 << 20 }, nil)
+	p.pick("order < 0", 0)
+	if read := p.pick("order > 4999 AND order < 5001", 5000); read > 1 {
+		t.Errorf("the second search read %d messages", read)
+	}
+	must.OK(t, p.h.checkAccounts())
+}
+
 func TestOnlyADeepQueueThatIsSearchedHasAnIndex(t *testing.T) {
 	for _, c := range []struct {
 		depth    int64
@@ -145,7 +157,8 @@ func TestOnlyADeepQueueThatIsSearchedHasAnIndex(t *testing.T) {
 	}{
 		{199, "order = 0", 0},
 		{200, "order = 0", 200 * queue.IndexBytesPerEntry},
-		{200, "order < 0", 0},
+		{200, "order < 0", 200 * 2 * queue.IndexBytesPerEntry}, // with the values
+		{200, unindexed, 0},
 	} {
 		p := startPicker(t, c.depth, nil, nil)
 		p.pick(c.selector, 0)
@@ -213,8 +226,8 @@ func TestASearchExpiresMessagesIfNothingElseDoes(t *testing.T) {
 func TestABacklogThatIsScannedStaysInMemoryIfItFits(t *testing.T) {
 	for resident, fits := range map[int64]bool{64 << 20: true, 2 << 20: false} {
 		p := startPicker(t, 10_000, func(o *Options, _ *policy.Entry) { o.ResidentBytes = resident }, nil)
-		p.pick("order < 0", 0)
-		if read := p.pick("order < 0", 0); (read == 0) != fits {
+		p.pick(unindexed, 0)
+		if read := p.pick(unindexed, 0); (read == 0) != fits {
 			t.Errorf("with %d bytes for messages, the second scan read %d of them", resident, read)
 		}
 	}

@@ -313,9 +313,7 @@ func (b *Broker) dialPeer(ctx context.Context, uri string) (*transport.Conn, err
 type demandSelector struct{ *selector.Selector }
 
 // Matches implements selectorset.Selector.
-func (s demandSelector) Matches(m *message.Message) bool {
-	return s.Selector.Matches(message.View{Message: m})
-}
+func (s demandSelector) Matches(m *message.CachedView) bool { return s.Selector.Matches(m) }
 
 // open starts the loop, the control socket and the ports.
 func (b *Broker) open() error {

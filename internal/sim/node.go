@@ -481,9 +481,7 @@ func (n *Node) countStaticDemand(connector string) {
 // simSelector adapts a parsed selector to selectorset.Selector.
 type simSelector struct{ *selector.Selector }
 
-func (s simSelector) Matches(m *message.Message) bool {
-	return s.Selector.Matches(message.View{Message: m})
-}
+func (s simSelector) Matches(m *message.CachedView) bool { return s.Selector.Matches(m) }
 
 func parseSelector(text string) (selectorset.Selector, error) {
 	s, err := selector.Parse(text)

@@ -10,7 +10,7 @@ import (
 
 // Selector is a parsed JMS selector.
 type Selector interface {
-	Matches(m *message.Message) bool
+	Matches(m *message.CachedView) bool
 	Identifiers() []string
 	Lookup() message.Lookup
 }
@@ -36,7 +36,7 @@ type entry struct {
 	paths    [][]message.BrokerID // paths of the members on brokers beyond the peer
 }
 
-func (c *entry) matches(m *message.Message) bool {
+func (c *entry) matches(m *message.CachedView) bool {
 	return c.selector == nil || c.selector.Matches(m)
 }
 
@@ -65,7 +65,21 @@ type Set struct {
 
 	lookup    message.Lookup
 	hasLookup bool // lookup is that of the present list
+
+	view *message.CachedView // of the message that is being tested; nil until a member has a selector
 }
+
+// anyMatch reports whether accept returns true for an entry whose selector matches the message.
+// All selectors share one view, so each field is looked up once.
+func (s *Set) anyMatch(list []*entry, m *message.Message, accept func(*entry) bool) bool {
+	if s.view != nil {
+		s.view.Reset(message.View{Message: m})
+		defer s.view.Reset(message.View{})
+	}
+	return slices.ContainsFunc(list, func(c *entry) bool { return c.matches(s.view) && accept(c) })
+}
+
+func anyEntry(*entry) bool { return true }
 
 // Len is the number of different selectors.
 func (s *Set) Len() int { return len(s.list) }
@@ -81,6 +95,9 @@ func (s *Set) Add(text string, parsed Selector, path []message.BrokerID) (wider 
 		c = &entry{text: text, selector: parsed, place: len(s.list)}
 		if s.by == nil {
 			s.by = map[string]*entry{}
+		}
+		if parsed != nil && s.view == nil {
+			s.view = &message.CachedView{}
 		}
 		s.by[text] = c
 		s.list = append(s.list, c)
@@ -119,11 +136,13 @@ func (s *Set) Remove(text string, path []message.BrokerID) {
 
 // Matches reports whether any member's selector matches the message.
 func (s *Set) Matches(m *message.Message) bool {
-	return slices.ContainsFunc(s.list, func(c *entry) bool { return c.matches(m) })
+	return s.anyMatch(s.list, m, anyEntry)
 }
 
 // MatchesOne reports whether one selector of the set, given by its text, matches the message.
-func (s *Set) MatchesOne(text string, m *message.Message) bool { return s.by[text].matches(m) }
+func (s *Set) MatchesOne(text string, m *message.Message) bool {
+	return s.anyMatch([]*entry{s.by[text]}, m, anyEntry)
+}
 
 // Lookup returns the alternatives of all selectors, or nil if one selector has none.
 func (s *Set) Lookup() message.Lookup {
@@ -148,14 +167,12 @@ func (s *Set) Lookup() message.Lookup {
 // here.
 func (s *Set) Refuse(m *message.Message, back bool) message.Reason {
 	why := message.SelectorNoMatch
-	for _, c := range s.list {
-		if !c.matches(m) {
-			continue
-		}
-		if back || c.reachable(m) {
-			return ""
-		}
+	takes := func(c *entry) bool {
 		why = message.ReplayOff
+		return back || c.reachable(m)
+	}
+	if s.anyMatch(s.list, m, takes) {
+		return ""
 	}
 	return why
 }

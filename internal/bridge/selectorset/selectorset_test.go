@@ -16,7 +16,7 @@ type color struct {
 	asked *int
 }
 
-func (c color) Matches(m *message.Message) bool {
+func (c color) Matches(m *message.CachedView) bool {
 	*c.asked++
 	return m.CorrelationID == c.name
 }
@@ -24,7 +24,8 @@ func (c color) Matches(m *message.Message) bool {
 func (color) Identifiers() []string { return []string{"color"} }
 
 func (c color) Lookup() message.Lookup {
-	return message.Lookup{{{Field: "color", Keys: []message.Key{message.StringKey(c.name)}}}}
+	keys := []message.Key{message.StringKey(c.name)}
+	return message.Lookup{{{Fields: []string{"color"}, Keys: keys}}}
 }
 
 type member struct {
@@ -128,9 +129,9 @@ func TestSelectorsOnHeadersThatThePeerChangesAreNotPortable(t *testing.T) {
 
 type reads string
 
-func (reads) Matches(*message.Message) bool { return true }
-func (reads) Lookup() message.Lookup        { return nil }
-func (r reads) Identifiers() []string       { return []string{string(r)} }
+func (reads) Matches(*message.CachedView) bool { return true }
+func (reads) Lookup() message.Lookup           { return nil }
+func (r reads) Identifiers() []string          { return []string{string(r)} }
 
 func TestTheLookupFollowsTheMembers(t *testing.T) {
 	var s Set

@@ -121,7 +121,7 @@ func (b *browser) run() {
 	defer b.freeWhenSent()
 	for n := 0; !b.done && !b.reading && !b.blocked && b.wait == nil; n++ {
 		switch {
-		case n == BrowseSlice:
+		case n >= BrowseSlice:
 			b.yield()
 			return
 		case len(b.queues) == 0:
@@ -129,7 +129,7 @@ func (b *browser) run() {
 		case len(b.next) > 0:
 			b.offerNext()
 		default:
-			b.advance()
+			n += b.advance()
 		}
 	}
 }
@@ -137,7 +137,7 @@ func (b *browser) run() {
 // offerNext sends or skips next[0], unless the browser must wait or has reached its limit.
 func (b *browser) offerNext() {
 	e, reads := b.next[0], &b.c.m.reads
-	atLimit := b.limit > 0 && b.sent >= b.limit
+	atLimit := b.isAtLimit()
 	if atLimit {
 		if b.beyond == BrowseLookahead {
 			b.cut = BrowseMaybeCut
@@ -244,11 +244,20 @@ func (b *browser) wants(e *queue.Entry) bool {
 		b.c.Decide(e.Message, e.RedeliveryCount()).Outcome == message.Deliver
 }
 
-// advance fetches the next entry, starts a read, or moves on to the next queue.
-func (b *browser) advance() {
+// advance fetches the next entry, starts a read, or moves on to the next queue. It returns the
+// work of a search in the queue's indexes, counted in entries.
+func (b *browser) advance() (work int) {
 	d := b.queues[0]
 	if b.view == nil {
 		b.view = d.Queue.Browse()
+		b.view.Select(b.c)
+	}
+	if b.isAtLimit() { // BrowseLookahead counts all entries
+		b.view.Select(nil)
+	}
+	work, isComplete := b.view.Skip()
+	if !isComplete {
+		return work
 	}
 	switch e, from, to := b.view.Next(); {
 	case e != nil:
@@ -258,7 +267,10 @@ func (b *browser) advance() {
 	case b.takeTurn():
 		b.read(d, from, to)
 	}
+	return work
 }
+
+func (b *browser) isAtLimit() bool { return b.limit > 0 && b.sent >= b.limit }
 
 func (b *browser) yield() {
 	if b.yielded {
@@ -286,6 +298,7 @@ func (b *browser) read(d *dest.Destination, from, to uint64) {
 				next = to // skip what cannot be read
 			}
 			b.view.Advance(next)
+			b.view.Index(from, page)
 			b.next, b.paged = page, true
 			for _, e := range page {
 				reads.Add(e.Message.Size())

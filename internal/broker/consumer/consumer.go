@@ -348,9 +348,9 @@ func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision
 // selects evaluates a selector. It reuses one View, because passing a new one would allocate for
 // each message of a scan.
 func (m *Manager) selects(s *selector.Selector, msg *message.Message, redelivery int32) bool {
-	m.view = message.View{Message: msg, Redelivery: redelivery}
+	m.view.Reset(message.View{Message: msg, Redelivery: redelivery})
 	matches := s.Matches(&m.view)
-	m.view.Message = nil
+	m.view.Reset(message.View{})
 	return matches
 }
 

@@ -87,7 +87,7 @@ type Manager struct {
 	grace           *Grace // nil until the broker is about to stop
 	hasWarnedOfAMQP bool
 
-	view message.View // see selects
+	view message.CachedView // see selects
 }
 
 // queueState is this package's state for one queue.

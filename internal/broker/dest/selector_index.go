@@ -17,7 +17,7 @@ const minIndexed = 4
 type selectorIndex[T selector.Subscriber] interface {
 	Add(s *selector.Selector, subscriber T)
 	Remove(s *selector.Selector, subscriber T)
-	Candidates(m selector.Fields) []T
+	Candidates(m message.View) []T
 }
 
 // selectorIndexes are a topic's subscribers by their selectors. Each index is built for the first

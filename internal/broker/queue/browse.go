@@ -29,6 +29,8 @@ type Browser struct {
 	queue *Queue
 	from  uint64                // the next sequence to visit
 	ends  [message.Bands]uint64 // where each band ended when the browser started
+
+	lookup message.Lookup // see Select
 }
 
 // Browse returns a browser at the start of the queue.
@@ -50,10 +52,13 @@ func (v *Browser) Next() (e *Entry, from, to uint64) {
 		}
 	}
 	if from, to := v.NextStored(); to > 0 && (e == nil || from < e.Seq) {
-		return nil, from, to
+		return nil, from, v.endOfRead(from, to)
 	}
 	if e == nil {
 		return nil, 0, 0
+	}
+	if v.lookup != nil && !e.held && e.list == main {
+		q.extendIndexes(e)
 	}
 	v.from = e.Seq + 1
 	return e, 0, 0

@@ -128,11 +128,20 @@ func (q *Queue) hasEntryIn(r seqRange) bool {
 // nextUnheld returns the first sequence from seq on that may have an entry outside the held lists.
 // It returns noKey, or a sequence of a later band, if there is none.
 func (q *Queue) nextUnheld(seq uint64) uint64 {
+	next := q.nextUnpaged(seq)
+	if g, ok := q.pagedOut.next(seq); ok {
+		next = min(next, g.from)
+	}
+	return next
+}
+
+// nextUnpaged is nextUnheld without the paged-out ranges.
+func (q *Queue) nextUnpaged(seq uint64) uint64 {
 	next := noKey
 	if e := q.bandAt(seq).lists[main].next(seq); e != nil {
 		next = e.Seq
 	}
-	for _, ranges := range [...]seqRanges{q.pagedOut, q.withheld.seqs, q.damage.ranges} {
+	for _, ranges := range [...]seqRanges{q.withheld.seqs, q.damage.ranges} {
 		if g, ok := ranges.next(seq); ok {
 			next = min(next, g.from)
 		}

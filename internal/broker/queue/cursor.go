@@ -145,7 +145,7 @@ func (c *Cursor) Rescan() {
 		return
 	}
 	c.queue.cancelCursorRetries(c)
-	c.queue.beginSearch(c)
+	c.queue.beginSearch(c.selective)
 	for l := range int8(listCount) {
 		c.rewindFrom(l, 0)
 	}
@@ -225,13 +225,16 @@ func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 			return false, pagedOut
 		}
 	}
+	s := search{queue: q}
+	skip := func(seq uint64) uint64 { return s.skip(c.lookup(), seq) }
 	for i := range listCount * q.Bands() {
 		b, l := i/listCount, int8(i%listCount)
+		s.band = b
 		at := c.position(b, l)
 		for advance := true; limit > 0; limit-- {
 			indexed := l == main && len(q.indexes) > 0
 			if indexed {
-				at = c.nextCandidate(b, at)
+				at, _ = s.run(at, noKey, skip) // if it is cut short, the scan goes on from there
 			}
 			e := q.band(b).lists[l].next(at)
 			if g, ok := q.pagedOutIn(b, at); ok && l == main && (e == nil || g.from < e.key) {

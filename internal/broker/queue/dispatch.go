@@ -341,8 +341,8 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 	joined := q.startPass(b, l)
 	for joined && len(q.ready) > 0 && !budget.Exhausted() {
 		indexed := len(q.indexes) > 0 && l == main
-		if indexed {
-			q.skipRefused(budget)
+		if indexed && !q.skipRefused(budget) {
+			continue
 		}
 		e := q.band(b).lists[l].next(q.pass.at)
 		if l == main {
@@ -514,6 +514,12 @@ func (b *Budget) Exhausted() bool { return b.entries <= 0 }
 
 // countEntry charges one entry, however many cursors evaluate it.
 func (b *Budget) countEntry() { b.entries-- }
+
+// countTests charges n tests of the values in an index.
+func (b *Budget) countTests(n int) {
+	b.entries -= n / testsPerEvaluation
+	b.countEvaluations(n / testsPerEvaluation)
+}
 
 // countEvaluations charges n evaluations. Starting a dispatch counts as one.
 func (b *Budget) countEvaluations(n int) {

@@ -45,11 +45,11 @@
 //
 // # Indexes
 //
-// A new cursor would have to see the whole backlog. If its selector compares a field with a value,
-// and the queue is deep, the queue creates an index of that field. The first pass fills it, and
-// from then on it follows the entries that come and go. A pass skips the entries that the indexes
+// A new cursor would have to see the whole backlog. If its selector has conditions on a few fields,
+// and the queue is deep, the queue creates an index of each field. The first pass or browser fills
+// it, and it then follows the entries that come and go. A pass skips the entries that the indexes
 // rule out for all its cursors, without reading them from the store. The subscribers still decide
-// about every other entry, so an index can be dropped at any time. See index.go.
+// about every other entry, so an index can be dropped at any time. See index.go and search.go.
 //
 // # Covers
 //

@@ -27,7 +27,8 @@ const (
 	indexShrink = 8
 )
 
-// index finds the entries of the main lists by the value of one field.
+// index finds the entries of the main lists by the value of one field. It looks equalities up by
+// their keys. Once a selector has needed that, it also keeps the values, for any other condition.
 //
 // Invariant: it has every pending entry below indexedBelow that has a key, in memory or not. It may
 // also have sequences without an entry, such as that of a record which turned out to be unreadable.
@@ -39,13 +40,22 @@ type index struct {
 	size         int64                  // number of sequences
 	charged      int64                  // number of sequences whose memory is charged
 	firstExpiry  int64                  // the earliest expiration of any entry so far
+
+	values        *valueList // of all entries, even those without a key; nil until it is needed
+	valuesCharged int64      // in bytes
 }
 
-func newIndex(field string, charged int64) *index {
+func (x *index) chargedBytes() int64 { return x.charged*IndexBytesPerEntry + x.valuesCharged }
+
+func newIndex(field string, charged int64, keepsValues bool) *index {
 	x := &index{field: field, charged: charged, firstExpiry: math.MaxInt64,
 		unique: map[message.Key]uint64{}, repeated: map[message.Key]seqSet{}}
 	for b := range x.indexedBelow {
 		x.indexedBelow[b] = message.BandStart(b)
+	}
+	if keepsValues {
+		x.values = &valueList{}
+		x.valuesCharged = charged * valueBytes
 	}
 	return x
 }
@@ -53,8 +63,12 @@ func newIndex(field string, charged int64) *index {
 // bandKey gives each band its own keys, so that new entries go to the end of their seqSet.
 func bandKey(k message.Key, band int) message.Key { return k + message.Key(band) }
 
+func valueOf(e *Entry, field string) message.Value {
+	return message.View{Message: e.Message}.Value(field)
+}
+
 func (x *index) keyOf(e *Entry) (k message.Key, ok bool) {
-	k, ok = message.KeyOf(message.View{Message: e.Message}.Field(x.field))
+	k, ok = message.KeyOf(valueOf(e, x.field))
 	return bandKey(k, message.BandOf(e.Seq)), ok
 }
 
@@ -69,6 +83,9 @@ func (x *index) next(k message.Key, seq uint64) uint64 {
 func (x *index) add(e *Entry) {
 	if at := e.Message.Expiration; at != 0 {
 		x.firstExpiry = min(x.firstExpiry, at)
+	}
+	if x.values != nil {
+		x.values.add(e.Seq, valueOf(e, x.field))
 	}
 	k, ok := x.keyOf(e)
 	if !ok || x.next(k, e.Seq) == e.Seq {
@@ -86,6 +103,9 @@ func (x *index) add(e *Entry) {
 }
 
 func (x *index) remove(e *Entry) {
+	if x.values != nil {
+		x.values.remove(e.Seq)
+	}
 	k, ok := x.keyOf(e)
 	if !ok || x.next(k, e.Seq) != e.Seq {
 		return
@@ -100,19 +120,6 @@ func (x *index) remove(e *Entry) {
 	}
 }
 
-// nextCandidate returns the lowest sequence of a band, from seq on, that has one of some keys or is
-// not indexed yet.
-func (x *index) nextCandidate(keys []message.Key, band int, seq uint64) uint64 {
-	next := x.indexedBelow[band]
-	if seq >= next {
-		return seq
-	}
-	for _, k := range keys {
-		next = min(next, x.next(bandKey(k, band), seq))
-	}
-	return next
-}
-
 func (q *Queue) indexOf(field string) *index {
 	for _, x := range q.indexes {
 		if x.field == field {
@@ -122,26 +129,31 @@ func (q *Queue) indexOf(field string) *index {
 	return nil
 }
 
-// beginSearch is called when a cursor is about to see all pending entries. It creates the indexes
-// that its selectors can use. They are empty, and the dispatch passes fill them.
-func (q *Queue) beginSearch(c *Cursor) {
+// beginSearch is called when a cursor or a browser is about to see all pending entries. It creates
+// the indexes that its selectors can use. They are empty, and the search fills them. s may be nil.
+func (q *Queue) beginSearch(s Selective) {
 	if q.expiresOnlyInDispatch { // skipping would keep the expired entries for ever
 		wall := q.env.Wall()
 		q.dropIndexesIf(func(x *index) bool { return x.firstExpiry <= wall })
 	}
-	if c.selective == nil || q.Pending() < q.host.MinIndexed() {
+	if s == nil || q.Pending() < q.host.MinIndexed() {
 		return
 	}
-	var fields []string
-	for _, alternative := range c.selective.Lookup() {
-		for _, equality := range alternative {
-			if len(fields) < maxIndexes && !slices.Contains(fields, equality.Field) {
-				fields = append(fields, equality.Field)
+	var fields, tested []string
+	for _, alternative := range s.Lookup() {
+		for _, c := range alternative {
+			for _, field := range c.Fields {
+				if len(fields) < maxIndexes && !slices.Contains(fields, field) {
+					fields = append(fields, field)
+				}
+			}
+			if c.Test != nil {
+				tested = append(tested, c.Fields...)
 			}
 		}
 	}
 	for _, field := range fields {
-		q.useIndex(field)
+		q.useIndex(field, slices.Contains(tested, field))
 	}
 	if len(q.indexes) > maxIndexes {
 		unused := slices.Clone(q.indexes[maxIndexes:])
@@ -149,17 +161,21 @@ func (q *Queue) beginSearch(c *Cursor) {
 	}
 }
 
-// useIndex makes the index of a field the first one. It creates the index if there is room.
-func (q *Queue) useIndex(field string) {
+// useIndex makes the index of a field the first one. If there is room, it creates the index, or
+// replaces one that lacks the values.
+func (q *Queue) useIndex(field string, needsValues bool) {
 	x := q.indexOf(field)
+	if x == nil || (needsValues && x.values == nil) {
+		created := newIndex(field, q.Pending(), needsValues)
+		if q.host.ChargeIndex(created.chargedBytes()) {
+			q.dropIndexesIf(func(other *index) bool { return other == x })
+			x = created
+		}
+	}
 	if x != nil {
 		q.indexes = slices.DeleteFunc(q.indexes, func(other *index) bool { return other == x })
-	} else if q.host.ChargeIndex(q.Pending() * IndexBytesPerEntry) {
-		x = newIndex(field, q.Pending())
-	} else {
-		return
+		q.indexes = slices.Insert(q.indexes, 0, x)
 	}
-	q.indexes = slices.Insert(q.indexes, 0, x)
 }
 
 // DropIndexes frees the memory of the queue's indexes. Its selectors then scan.
@@ -170,7 +186,7 @@ func (q *Queue) dropIndexesIf(drop func(*index) bool) {
 		if !drop(x) {
 			return false
 		}
-		q.host.ChargeIndex(-x.charged * IndexBytesPerEntry)
+		q.host.ChargeIndex(-x.chargedBytes())
 		return true
 	})
 }
@@ -184,7 +200,7 @@ func (q *Queue) dropOversizedIndexes() {
 // IndexBytes returns the memory that is charged for the queue's indexes.
 func (q *Queue) IndexBytes() (bytes int64) {
 	for _, x := range q.indexes {
-		bytes += x.charged * IndexBytesPerEntry
+		bytes += x.chargedBytes()
 	}
 	return bytes
 }
@@ -201,28 +217,41 @@ func (q *Queue) indexPlaced(e *Entry) {
 
 // extendIndexes adds an entry of a main list to each index that ends directly before it.
 func (q *Queue) extendIndexes(e *Entry) {
+	q.extendIndexesIf(e, func(below uint64) bool { return q.nextUnheld(below) == e.Seq })
+}
+
+// extendIndexesIf is extendIndexes. isNext reports whether e is the first entry from a sequence on.
+func (q *Queue) extendIndexesIf(e *Entry, isNext func(below uint64) bool) {
 	grown := false
 	for _, x := range q.indexes {
 		below := &x.indexedBelow[message.BandOf(e.Seq)]
-		if e.Seq == *below || (e.Seq > *below && q.nextUnheld(*below) == e.Seq) {
+		if e.Seq == *below || (e.Seq > *below && isNext(*below)) {
 			x.add(e)
 			*below = e.Seq + 1
 		}
-		grown = grown || x.size > x.charged
+		grown = grown || x.size > x.charged || x.unchargedValueBytes() > 0
 	}
 	if grown {
 		q.dropIndexesIf(func(x *index) bool { return !q.chargeGrowth(x) })
 	}
 }
 
+func (x *index) unchargedValueBytes() int64 {
+	if x.values == nil {
+		return 0
+	}
+	return max(0, x.values.bytes-x.valuesCharged)
+}
+
 // chargeGrowth charges the entries that an index has gained, and reports whether there is memory
 // for them.
 func (q *Queue) chargeGrowth(x *index) bool {
-	more := max(0, x.size-x.charged)
-	if more > 0 && !q.host.ChargeIndex(more*IndexBytesPerEntry) {
+	more, moreValues := max(0, x.size-x.charged), x.unchargedValueBytes()
+	if bytes := more*IndexBytesPerEntry + moreValues; bytes > 0 && !q.host.ChargeIndex(bytes) {
 		return false
 	}
 	x.charged += more
+	x.valuesCharged += moreValues
 	return true
 }
 
@@ -236,99 +265,14 @@ func (q *Queue) unindex(e *Entry) {
 	q.dropOversizedIndexes()
 }
 
-// lookup returns the description of the entries that the cursor may not skip, or nil for all.
-func (c *Cursor) lookup() message.Lookup {
-	losesGroupByRefusal := c.Network && c.groups > 0 // see releaseRefusedGroup
-	if c.selective == nil || losesGroupByRefusal {
-		return nil
-	}
-	return c.selective.Lookup()
-}
-
-// nextCandidate returns a sequence, from seq on, below which the cursor would refuse every entry of
-// a band's main list.
-func (c *Cursor) nextCandidate(band int, seq uint64) uint64 {
-	lookup := c.lookup()
-	if len(lookup) == 0 {
-		return seq
-	}
-	next := noKey
-	for _, alternative := range lookup {
-		at := seq
-		for _, equality := range alternative {
-			if x := c.queue.indexOf(equality.Field); x != nil {
-				at = x.nextCandidate(equality.Keys, band, at)
-			}
-		}
-		if at == seq {
-			return seq
-		}
-		next = min(next, at)
-	}
-	return next
-}
-
-// nextPassCandidate is nextCandidate for all cursors of the pass. They skip only together, so that
-// they compete for each entry exactly as they would without an index.
-func (q *Queue) nextPassCandidate(seq uint64) uint64 {
-	band, next := q.pass.band, noKey
-	for _, c := range q.ready {
-		if !c.inPass {
-			continue
-		}
-		next = min(next, c.nextCandidate(band, max(seq, c.pos(band)[main])))
-		if next == seq {
-			break
-		}
-	}
-	if next == noKey {
-		return seq
-	}
-	return next
-}
-
-// skipRefused moves the pass over the entries that the indexes rule out.
-func (q *Queue) skipRefused(budget *Budget) {
-	// A trace names the consumers that refuse a message. Those that search a backlog are left out.
-	isRecent := q.band(q.pass.band).next-q.pass.at <= PageEntries
-	if !budget.Traced || !isRecent {
-		q.pass.at = q.nextPassCandidate(q.pass.at)
-	}
-}
-
-// needsOnly reports whether the pass would skip the rest of the page that starts at seq.
-func (q *Queue) needsOnly(seq uint64) bool {
-	if len(q.indexes) == 0 {
-		return false
-	}
-	next := q.nextPassCandidate(seq + 1)
-	return next > seq+PageEntries || next >= q.band(q.pass.band).next
-}
-
-// isRuledOut reports whether the cursor's selectors let it skip an entry.
-func (c *Cursor) isRuledOut(e *Entry) bool {
-	if c.selective == nil {
-		return false
-	}
-	fails := func(equality message.Equality) bool {
-		k, ok := message.KeyOf(message.View{Message: e.Message}.Field(equality.Field))
-		return !ok || !slices.Contains(equality.Keys, k)
-	}
-	lookup := c.selective.Lookup()
-	for _, alternative := range lookup {
-		if !slices.ContainsFunc(alternative, fails) {
-			return false
-		}
-	}
-	return len(lookup) > 0
-}
-
 // checkIndexes verifies the invariant of the indexes for the entries in memory.
 func (q *Queue) checkIndexes() (err error) {
 	for _, x := range q.indexes {
 		q.each(main, 0, func(e *Entry) bool {
 			k, ok := x.keyOf(e)
-			if ok && e.Seq < x.indexedBelow[message.BandOf(e.Seq)] && x.next(k, e.Seq) != e.Seq {
+			lacksKey := ok && x.next(k, e.Seq) != e.Seq
+			lacksValue := x.values != nil && !x.values.has(e.Seq)
+			if (lacksKey || lacksValue) && e.Seq < x.indexedBelow[message.BandOf(e.Seq)] {
 				err = fmt.Errorf("%s: entry %d is missing from the index of %s", q.Destination, e.Seq,
 					x.field)
 			}

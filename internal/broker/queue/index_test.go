@@ -15,7 +15,9 @@ import (
 var someSelectors = []string{"", "JMSCorrelationID = 'a'", "JMSCorrelationID = 'b'",
 	"JMSCorrelationID IN ('c', 'd')", "JMSCorrelationID = 'none'", "JMSCorrelationID <> 'a'",
 	"JMSType = 'x' AND JMSCorrelationID = 'a'", "JMSType = 'y' OR JMSCorrelationID = 'd'",
-	"JMSCorrelationID = 'b' AND JMSPriority = 4"}
+	"JMSCorrelationID = 'b' AND JMSPriority = 4", "JMSCorrelationID LIKE 'd%'",
+	"JMSCorrelationID IS NULL", "JMSType = 'x' AND JMSCorrelationID NOT IN ('a', 'b')",
+	"JMSType LIKE 'y' OR JMSCorrelationID LIKE '%c'", "JMSType + JMSCorrelationID = 'yd'"}
 
 func mustParse(text string) *selector.Selector {
 	s, err := selector.Parse(text)
@@ -67,6 +69,126 @@ func (p twins) compare(t *rapid.T) {
 	}
 }
 
+// browse returns the sequences of the entries that a browser with the selector of s shows.
+func (w *world) browse(s *testSub) (shown []uint64) {
+	v := w.q.Browse()
+	v.Select(s)
+	for {
+		if _, isComplete := v.Skip(); !isComplete {
+			continue
+		}
+		e, from, to := v.Next()
+		page := []*Entry{e}
+		if e == nil && to == 0 {
+			return shown
+		}
+		if e == nil {
+			page = nil
+			for _, seq := range slices.Sorted(maps.Keys(w.stored)) {
+				if seq >= from && seq < to {
+					page = append(page, &Entry{Seq: seq, Message: w.stored[seq].Message})
+					w.loaded++
+				}
+			}
+			v.Advance(to)
+			v.Index(from, page)
+		}
+		for _, e := range page {
+			if s.selector.Matches(message.View{Message: e.Message}) {
+				shown = append(shown, e.Seq)
+			}
+		}
+	}
+}
+
+// deepWorld returns a queue whose entries have their position as the property n.
+func deepWorld(t testing.TB, depth int) *world {
+	w := newWorld()
+	w.indexRoom = 1 << 30
+	for n := range int32(depth) {
+		m := &message.Message{Persistent: true}
+		if err := m.SetProperties(message.Property{Name: "n", Value: n},
+			message.Property{Name: "s", Value: fmt.Sprintf("c-%d-x", n)}); err != nil {
+			t.Fatal(err)
+		}
+		w.q.Committed(w.addAs(m))
+	}
+	return w
+}
+
+func TestAfterTheFirstBrowserOnlyMatchesAreRead(t *testing.T) {
+	for _, text := range []string{"n = 4007", "n > 4006 AND n < 4008", "s LIKE 'c-4007-%'",
+		"s LIKE '%-4007-x'", "n % 5000 = 4007", "s + n = 'c-4007-x4007'",
+		"n >= 0 AND (s LIKE 'c-4007-_' OR s IS NULL)"} {
+		w := deepWorld(t, 5000)
+		w.evictAll()
+		s := &testSub{selector: mustParse(text)}
+		first := w.browse(s)
+		w.loaded = 0
+		if again := w.browse(s); len(again) != 1 || !slices.Equal(again, first) || w.loaded > 1 {
+			t.Errorf("%s shows %v and then %v, with %d reads", text, first, again, w.loaded)
+		}
+	}
+}
+
+func TestASearchOfTheValuesYieldsTheLoop(t *testing.T) {
+	const depth = 100_000
+	w := deepWorld(t, depth)
+	w.browse(&testSub{selector: mustParse("n < 0")})
+	s := w.attach(&testSub{room: 1, selector: mustParse("n > 99998")}, Traits{})
+	w.q.Dispatch(NewBudget(w.q.env))
+	if at := s.slot.position(0, main); at == 0 || at > depth/4 {
+		t.Errorf("one dispatch has reached position %d", at)
+	}
+	w.settle()
+	if len(s.took) != 1 {
+		t.Errorf("took %s, want the last entry", seqsOf(s.took))
+	}
+}
+
+func TestAValueListIsSortedAndCountsItsBytes(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var list valueList
+		model := map[uint64]bool{}
+		for range rapid.IntRange(1, 8).Draw(t, "runs") {
+			from := rapid.Uint64Range(0, 4*maxChunk).Draw(t, "from")
+			step := rapid.Uint64Range(1, 3).Draw(t, "step")
+			for seq := from; seq < from+2*maxChunk; seq += step {
+				if model[seq] {
+					list.remove(seq)
+					delete(model, seq)
+				} else {
+					list.add(seq, message.ValueOf("ab"))
+					model[seq] = true
+				}
+			}
+		}
+		var got []uint64
+		walk := list.walkFrom(0)
+		for v := walk.advance(0); v != nil; v = walk.advance(v.seq + 1) {
+			got = append(got, v.seq)
+		}
+		want := slices.Sorted(maps.Keys(model))
+		if !slices.Equal(got, want) || list.bytes != int64(len(want)*(valueBytes+2)) {
+			t.Fatalf("%v in %d bytes, want %v", got, list.bytes, want)
+		}
+	})
+}
+
+func BenchmarkSearchOf10000Entries(b *testing.B) {
+	for _, text := range []string{"n < 0", "n > 6 AND n < 7", "s LIKE 'c-7-y%'", "n = s"} {
+		b.Run(text, func(b *testing.B) {
+			w, parsed := deepWorld(b, 10_000), mustParse(text)
+			for b.Loop() {
+				s := w.attach(&testSub{room: 1, selector: parsed}, Traits{})
+				w.settle()
+				w.q.Detach(s.slot)
+				w.drop(s)
+			}
+		})
+	}
+}
+
 func TestIndexesChangeNeitherWhoGetsAnEntryNorTheOrder(t *testing.T) {
 	saved := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -113,6 +235,12 @@ func TestIndexesChangeNeitherWhoGetsAnEntryNorTheOrder(t *testing.T) {
 				s.room += 3
 				s.slot.Ready()
 			}),
+			"browse": func(t *rapid.T) {
+				s := &testSub{selector: mustParse(rapid.SampledFrom(someSelectors).Draw(t, "selector"))}
+				if got, want := p.indexed.browse(s), p.scanning.browse(s); !slices.Equal(got, want) {
+					t.Fatalf("a browser saw %v with indexes, want %v", got, want)
+				}
+			},
 			"": p.compare,
 		})
 	})

@@ -204,8 +204,9 @@ func (q *Queue) evictRefused() {
 	if len(q.cursors) == 0 || q.pendingIn(main) < q.evictRefusedAt {
 		return
 	}
-	if len(q.indexes) == 0 && q.host.BacklogFits() {
-		return // the next consumer with such a selector would read them all again
+	onlyLooksUp := func(x *index) bool { return x.values == nil }
+	if !slices.ContainsFunc(q.indexes, onlyLooksUp) && q.host.BacklogFits() {
+		return // the next consumer with such a selector may have to read them all again
 	}
 	for _, c := range q.cursors {
 		if len(c.retries) > 0 && !q.pagedOut.has(c.retries[0].key) {

@@ -74,7 +74,8 @@ type Queue struct {
 	residentNonPersistent int64
 	evictableBytes        int64 // the part of resident that could be evicted
 
-	indexes []*index // the one that was last searched is first
+	indexes []*index     // the one that was last searched is first
+	row     *message.Row // reused by each test of their values; nil until the first
 	// expiresOnlyInDispatch means that nothing else removes expired entries (expireMessagesPeriod=0).
 	expiresOnlyInDispatch bool
 	// KeepsExpired means that expired entries are dispatched like any other. It is not for a queue
@@ -481,7 +482,7 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 		c.addPriorityBands()
 	}
 	c.selective, _ = sub.(Selective)
-	q.beginSearch(c)
+	q.beginSearch(c.selective)
 	if len(q.cursors) == 0 {
 		q.absences.end(q.env.Mono(), q.Len())
 	}

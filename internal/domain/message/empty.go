@@ -20,9 +20,9 @@ func (m *Message) NoteSet(value string, bit uint16) {
 }
 
 // nullable returns a header as a selector sees it.
-func (m *Message) nullable(value string, bit uint16) any {
+func (m *Message) nullable(value string, bit uint16) Value {
 	if !m.Has(value, bit) {
-		return nil
+		return Value{}
 	}
-	return value
+	return ValueOf(value)
 }

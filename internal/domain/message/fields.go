@@ -19,7 +19,7 @@ type View struct {
 func (v View) Field(name string) any {
 	if len(name) > 3 && name[:3] == "JMS" {
 		if value, ok := v.header(name); ok {
-			return value
+			return value.Any()
 		}
 	}
 	value, _ := v.Property(name)
@@ -153,64 +153,64 @@ func (m *Message) SetMap(entries []Property) error {
 	return nil
 }
 
-func (v View) header(name string) (any, bool) {
+func (v View) header(name string) (Value, bool) {
 	m := v.Message
 	switch name {
 	case "JMSDestination":
 		if !m.OriginalDestination.IsZero() {
-			return m.OriginalDestination.String(), true
+			return ValueOf(m.OriginalDestination.String()), true
 		}
-		return m.Destination.String(), true
+		return ValueOf(m.Destination.String()), true
 	case "JMSReplyTo":
 		return text(m.ReplyTo.String()), true
 	case "JMSType":
 		return m.nullable(m.Type, EmptyType), true
 	case "JMSDeliveryMode":
 		if m.Persistent {
-			return "PERSISTENT", true
+			return ValueOf("PERSISTENT"), true
 		}
-		return "NON_PERSISTENT", true
+		return ValueOf("NON_PERSISTENT"), true
 	case "JMSPriority":
-		return int32(m.Priority), true
+		return ValueOf(int32(m.Priority)), true
 	case "JMSMessageID":
-		return m.ID.String(), true
+		return ValueOf(m.ID.String()), true
 	case "JMSTimestamp":
-		return m.Timestamp, true
+		return ValueOf(m.Timestamp), true
 	case "JMSCorrelationID":
 		return m.nullable(m.CorrelationID, EmptyCorrelationID), true
 	case "JMSExpiration":
-		return m.Expiration, true
+		return ValueOf(m.Expiration), true
 	case "JMSRedelivered":
-		return v.Redelivery > 0, true
+		return ValueOf(v.Redelivery > 0), true
 	}
 	return v.extension(name)
 }
 
-func (v View) extension(name string) (any, bool) {
+func (v View) extension(name string) (Value, bool) {
 	m := v.Message
 	switch name {
 	case "JMSXDeliveryCount":
-		return v.Redelivery + 1, true
+		return ValueOf(v.Redelivery + 1), true
 	case "JMSXGroupID":
 		return m.nullable(m.GroupID, EmptyGroupID), true
 	case "JMSXGroupSeq":
-		return m.GroupSequence, true
+		return ValueOf(m.GroupSequence), true
 	case "JMSXGroupFirstForConsumer":
-		return m.GroupFirst, true
+		return ValueOf(m.GroupFirst), true
 	case "JMSXUserID":
 		return m.nullable(m.UserID, EmptyUserID), true
 	case "JMSXProducerTXID":
 		if t := m.Extras().OriginalTransaction; !t.IsZero() {
-			return t.String(), true
+			return ValueOf(t.String()), true
 		}
 		if !m.Transaction.IsZero() {
-			return m.Transaction.String(), true
+			return ValueOf(m.Transaction.String()), true
 		}
-		return nil, true
+		return Value{}, true
 	case "JMSActiveMQBrokerInTime":
-		return m.BrokerInTime, true
+		return ValueOf(m.BrokerInTime), true
 	case "JMSActiveMQBrokerOutTime":
-		return m.BrokerOutTime, true
+		return ValueOf(m.BrokerOutTime), true
 	case "JMSActiveMQBrokerPath":
 		path := make([]string, len(m.BrokerPath))
 		for i, b := range m.BrokerPath {
@@ -218,13 +218,13 @@ func (v View) extension(name string) (any, bool) {
 		}
 		return text(strings.Join(path, ",")), true
 	}
-	return nil, false
+	return Value{}, false
 }
 
-// text maps an empty string to nil, which a selector sees as NULL.
-func text(s string) any {
+// text maps an empty string to NULL.
+func text(s string) Value {
 	if s == "" {
-		return nil
+		return Value{}
 	}
-	return s
+	return ValueOf(s)
 }

@@ -2,18 +2,51 @@ package message
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // Lookup is what an index needs to know about some selectors. A message can match them only if it
-// meets all equalities of one alternative. The nil Lookup says nothing: any message may match.
-type Lookup [][]Equality
+// meets all conditions of one alternative. The nil Lookup says nothing: any message may match.
+type Lookup [][]Condition
 
-// Equality is the condition that KeyOf a field's value is one of some keys.
-type Equality struct {
-	Field string
-	Keys  []Key
+// MaxConditionFields is how many fields one Condition may read.
+const MaxConditionFields = 3
+
+// Condition is a condition on the values of some fields. An equality has one field, and the keys of
+// all values that meet it. Any other condition has a Test, which is quick.
+type Condition struct {
+	Fields []string
+	Keys   []Key
+	Test   func(*Row) bool
+}
+
+// Row has the values of a Condition's fields, so that it can be tested without a message.
+type Row struct {
+	Fields []string
+	Values [MaxConditionFields]Value
+}
+
+// Value returns the value of one of the fields.
+func (r *Row) Value(name string) Value {
+	if len(r.Fields) == 1 {
+		return r.Values[0]
+	}
+	return r.Values[slices.Index(r.Fields, name)]
+}
+
+// MayHold reports whether a message may meet the condition.
+func (c *Condition) MayHold(m View) bool {
+	if c.Test == nil {
+		k, ok := KeyOf(m.Value(c.Fields[0]))
+		return ok && slices.Contains(c.Keys, k)
+	}
+	row := &Row{Fields: c.Fields}
+	for i, field := range c.Fields {
+		row.Values[i] = m.Value(field)
+	}
+	return c.Test(row)
 }
 
 // Key is a hash of a value. Different values may have the same key.
@@ -28,31 +61,24 @@ const (
 	trueKey  Key = 3
 )
 
-// KeyOf returns the key of a result of View.Field. ok is false unless the value is a string, a
-// boolean or a whole number.
-func KeyOf(value any) (k Key, ok bool) {
-	switch v := value.(type) {
-	case string:
-		return StringKey(v), true
-	case bool:
-		if v {
+// KeyOf returns the key of a value. ok is false unless the value is a string, a boolean or a whole
+// number.
+func KeyOf(v Value) (k Key, ok bool) {
+	switch v.Kind {
+	case StringValue:
+		return StringKey(v.Text), true
+	case BoolValue:
+		if v.Bits != 0 {
 			return trueKey, true
 		}
 		return falseKey, true
-	case int8:
-		return IntegerKey(int64(v)), true
-	case int16:
-		return IntegerKey(int64(v)), true
-	case int32:
-		return IntegerKey(int64(v)), true
-	case int64:
-		return IntegerKey(v), true
-	case float32:
-		return floatKey(float64(v), 1<<24)
-	case float64:
-		return floatKey(v, 1<<53)
+	case FloatValue:
+		return floatKey(v.Float(), 1<<24)
+	case DoubleValue:
+		return floatKey(v.Float(), 1<<53)
+	default:
+		return IntegerKey(v.Bits), v.IsInteger()
 	}
-	return 0, false
 }
 
 // floatKey is KeyOf for a floating-point type that has every integer below exact.
@@ -82,10 +108,10 @@ func StringKey(s string) Key {
 func IntegerKey(n int64) Key { return Key(n)*0x9e3779b97f4a7c15 + 1 }
 
 // IsIndexable reports whether a queue may index a field: it is a property, or a header that
-// identifies messages and does not change while they wait.
+// applications search by and that does not change while a message waits.
 func IsIndexable(field string) bool {
 	switch field {
-	case "JMSCorrelationID", "JMSMessageID", "JMSType", "JMSXGroupID":
+	case "JMSCorrelationID", "JMSMessageID", "JMSType", "JMSXGroupID", "JMSTimestamp":
 		return true
 	}
 	return !strings.HasPrefix(field, "JMS")

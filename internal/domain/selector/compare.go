@@ -6,125 +6,92 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+
+	"hopwire/internal/domain/message"
 )
 
-// Ranks of numbers, from narrow to wide. A comparison widens both sides to the higher rank.
-// Integers beyond int64 compare only with each other.
-const (
-	rankInt = iota + 1
-	rankLong
-	rankBig
-	rankFloat
-	rankDouble
-)
+// operand is the result of a node. An OtherValue has the text that + appends for it.
+type operand = message.Value
 
-// rank returns the rank of a number, or 0 for other values.
-func rank(v any) int {
-	switch v.(type) {
-	case int8, int16, int32:
-		return rankInt
-	case int64:
-		return rankLong
+// operandOf converts the value of a literal, or the result of a function.
+func operandOf(v any) operand {
+	switch v := v.(type) {
 	case *big.Int:
-		return rankBig
-	case float32:
-		return rankFloat
-	case float64:
-		return rankDouble
+		low := new(big.Int).And(v, new(big.Int).SetUint64(math.MaxUint64))
+		return operand{Kind: message.BigValue, Bits: low.Int64(), Text: v.String()}
+	case list:
+		return operand{Kind: message.OtherValue, Text: text(v)}
 	}
-	return 0
+	return message.ValueOf(v)
 }
 
-// toInt returns an integer of rank up to rankBig; a big one keeps its low 64 bits.
-func toInt(v any) int64 {
-	switch v := v.(type) {
-	case int8:
-		return int64(v)
-	case int16:
-		return int64(v)
-	case int32:
-		return int64(v)
-	case int64:
-		return v
-	case *big.Int:
-		return new(big.Int).And(v, new(big.Int).SetUint64(math.MaxUint64)).Int64()
-	}
-	return 0
-}
+func isNumber(v operand) bool { return v.Kind >= message.ByteValue }
 
-func toFloat(v any) float64 {
-	switch v := v.(type) {
-	case float32:
-		return float64(v)
-	case float64:
-		return v
-	case *big.Int:
-		f, _ := new(big.Float).SetInt(v).Float64()
+func toFloat(v operand) float64 {
+	switch {
+	case v.Kind >= message.FloatValue:
+		return v.Float()
+	case v.Kind == message.BigValue:
+		f, _ := strconv.ParseFloat(v.Text, 64) // beyond the range, it is infinite
 		return f
 	}
-	return float64(toInt(v))
+	return float64(v.Bits)
 }
 
 // compare orders two non-null values. ok is false if their kinds differ. With convert, a string
-// that is compared with a number or boolean is converted first.
-func compare(l, r any, convert bool) (order int, ok bool) {
+// that is compared with a number or boolean is converted first. Numbers are widened to the wider
+// kind, but integers beyond int64 compare only with each other.
+func compare(l, r operand, convert bool) (order int, ok bool) {
 	if convert {
-		l, r = converted(l, r), converted(r, l)
+		l, r = converted(l, r.Kind), converted(r, l.Kind)
 	}
-	switch l := l.(type) {
-	case string:
-		r, ok := r.(string)
-		return cmp.Compare(l, r), ok
-	case bool:
-		r, ok := r.(bool)
-		switch {
-		case l == r:
-			return 0, ok
-		case r:
-			return -1, ok
-		}
-		return 1, ok
-	}
-	return compareNumbers(l, r)
-}
-
-func compareNumbers(l, r any) (order int, ok bool) {
-	lr, rr := rank(l), rank(r)
-	switch wide := max(lr, rr); {
-	case lr == 0 || rr == 0:
+	switch wide := max(l.Kind, r.Kind); {
+	case l.IsInteger() && r.IsInteger():
+		return cmp.Compare(l.Bits, r.Bits), true
+	case l.Kind == message.StringValue:
+		return strings.Compare(l.Text, r.Text), r.Kind == l.Kind
+	case l.Kind == message.BoolValue:
+		return cmp.Compare(l.Bits, r.Bits), r.Kind == l.Kind
+	case !isNumber(l) || !isNumber(r):
 		return 0, false
-	case lr == rankBig || rr == rankBig:
-		if lr != rr {
-			return 0, false
-		}
-		return l.(*big.Int).Cmp(r.(*big.Int)), true
-	case wide == rankFloat:
+	case l.Kind == message.BigValue || r.Kind == message.BigValue:
+		return compareDigits(l.Text, r.Text), r.Kind == l.Kind
+	case wide == message.FloatValue:
 		return cmp.Compare(float32(toFloat(l)), float32(toFloat(r))), true
-	case wide == rankDouble:
-		return cmp.Compare(toFloat(l), toFloat(r)), true
 	}
-	return cmp.Compare(toInt(l), toInt(r)), true
+	return cmp.Compare(toFloat(l), toFloat(r)), true
 }
 
-// converted converts a string v to the kind of other, if it can. Otherwise it returns v.
-func converted(v, other any) any {
-	s, ok := v.(string)
-	if !ok {
-		return v
+// compareDigits orders two integers by their decimal texts.
+func compareDigits(l, r string) int {
+	byMagnitude := cmp.Or(cmp.Compare(len(l), len(r)), strings.Compare(l, r))
+	switch leftNegative, rightNegative := strings.HasPrefix(l, "-"), strings.HasPrefix(r, "-"); {
+	case leftNegative && rightNegative:
+		return -byMagnitude
+	case leftNegative:
+		return -1
+	case rightNegative:
+		return 1
 	}
-	switch o := other.(type) {
-	case bool:
-		return strings.EqualFold(s, "true")
-	case float32, float64:
-		if f, err := strconv.ParseFloat(strings.TrimSpace(s), 64); err == nil {
-			if _, single := o.(float32); single {
-				return float32(f)
+	return byMagnitude
+}
+
+// converted converts a string v to another kind, if it can. Otherwise it returns v.
+func converted(v operand, to message.ValueKind) operand {
+	switch {
+	case v.Kind != message.StringValue:
+	case to == message.BoolValue:
+		return message.Bool(strings.EqualFold(v.Text, "true"))
+	case to >= message.FloatValue:
+		if f, err := strconv.ParseFloat(strings.TrimSpace(v.Text), 64); err == nil {
+			if to == message.FloatValue {
+				f = float64(float32(f))
 			}
-			return f
+			return message.Floating(to, f)
 		}
-	case int8, int16, int32, int64:
-		if n, err := strconv.ParseInt(s, 10, 64); err == nil {
-			return n
+	case to >= message.ByteValue && to <= message.LongValue:
+		if n, err := strconv.ParseInt(v.Text, 10, 64); err == nil {
+			return operand{Kind: message.LongValue, Bits: n}
 		}
 	}
 	return v
@@ -160,10 +127,10 @@ func text(v any) string {
 	case nil:
 		return "null"
 	}
-	if rank(v) == 0 {
-		return ""
+	if n := message.ValueOf(v); n.IsInteger() {
+		return strconv.FormatInt(n.Bits, 10)
 	}
-	return strconv.FormatInt(toInt(v), 10)
+	return ""
 }
 
 // floatText writes f with at least one digit after the point, and with an exponent from 1E7 and

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"hopwire/internal/domain/message"
 )
 
 // function is one of ActiveMQ's extensions; names are case-sensitive.
@@ -43,10 +45,27 @@ type call struct {
 
 func (c *call) isBoolean() bool { return c.fn.boolean }
 
-func (c *call) eval(m Fields) (any, error) {
+func (c *call) eval(m Fields) (operand, error) {
+	v, err := c.result(m)
+	return operandOf(v), err
+}
+
+// argument evaluates a node for a function. Unlike an operand, the result can be a list.
+func argument(n node, m Fields) (any, error) {
+	switch n := n.(type) {
+	case *call:
+		return n.result(m)
+	case *literal:
+		return n.value, nil
+	}
+	v, err := n.eval(m)
+	return v.Any(), err
+}
+
+func (c *call) result(m Fields) (any, error) {
 	args := make([]any, len(c.args))
 	for i, a := range c.args {
-		v, err := a.eval(m)
+		v, err := argument(a, m)
 		if err != nil {
 			return nil, err
 		}
@@ -157,10 +176,11 @@ func evalMakeList(_ *call, args []any) (any, error) { return list(args), nil }
 func evalSplit(c *call, args []any) (any, error) {
 	limit := 0
 	if len(args) == 3 {
-		if r := rank(args[2]); r != rankInt && r != rankLong {
+		n := message.ValueOf(args[2])
+		if !n.IsInteger() {
 			return nil, fmt.Errorf("the limit is not a whole number")
 		}
-		limit = int(toInt(args[2]))
+		limit = int(n.Bits)
 	}
 	re, err := c.regexp(args)
 	if err != nil {

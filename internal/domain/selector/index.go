@@ -3,6 +3,8 @@ package selector
 import (
 	"cmp"
 	"slices"
+
+	"hopwire/internal/domain/message"
 )
 
 // term is a necessary condition of a selector: a field has one of some values.
@@ -20,14 +22,11 @@ type key struct {
 	isInteger bool
 }
 
-func keyOf(v any) (k key, ok bool) {
-	switch v := v.(type) {
-	case string:
-		return key{text: v}, true
-	case int8, int16, int32, int64:
-		return key{integer: toInt(v), isInteger: true}, true
+func keyOf(v operand) (k key, ok bool) {
+	if v.IsInteger() {
+		return key{integer: v.Bits, isInteger: true}, true
 	}
-	return key{}, false
+	return key{text: v.Text}, v.Kind == message.StringValue
 }
 
 // maxTermValues is the longest IN list that is indexed. It bounds a selector's entries.
@@ -52,7 +51,7 @@ func termsOf(n node) (terms []term) {
 		for _, sides := range [][2]node{{n.left, n.right}, {n.right, n.left}} {
 			field, isField := sides[0].(*identifier)
 			if l, ok := sides[1].(*literal); ok && isField && !n.negate {
-				if k, ok := keyOf(l.value); ok {
+				if k, ok := keyOf(l.operand); ok {
 					return []term{{field: field.name, values: []key{k}, converts: n.convert}}
 				}
 			}
@@ -69,12 +68,28 @@ func exactTermsOf(n node) []term {
 // Subscriber is what an Index holds. Its number is unique in the index and never changes.
 type Subscriber interface{ Number() uint64 }
 
-// Index finds the few of many subscribers whose selectors can match a message. It knows selectors
-// of the forms a = 'text', a = 7 and a IN ('x', 'y'), alone or in an AND. The others are always
-// candidates. The zero value is empty.
+// Index finds the few of many subscribers whose selectors can match a message. It looks up
+// selectors of the forms a = 'text', a = 7 and a IN ('x', 'y'), alone or in an AND. It evaluates
+// other quick selectors, and reads each field only once for all of them. The remaining subscribers
+// are always candidates. The zero value is empty.
 type Index[T Subscriber] struct {
 	fields []*indexedField[T]
+	tested []tested[T] // sorted by number, like others
 	others []T
+	view   message.CachedView
+}
+
+// tested is a subscriber whose selector an Index evaluates.
+type tested[T Subscriber] struct {
+	root       node
+	within     bounds
+	subscriber T
+}
+
+func (x *Index[T]) findTested(v T) (i int, found bool) {
+	return slices.BinarySearchFunc(x.tested, v, func(t tested[T], v T) int {
+		return byNumber(t.subscriber, v)
+	})
 }
 
 // indexedField has lists that are sorted by number.
@@ -85,9 +100,8 @@ type indexedField[T Subscriber] struct {
 	ofIntegers []T
 }
 
-func (f *indexedField[T]) candidates(value any) []T {
-	switch value.(type) {
-	case float32, float64:
+func (f *indexedField[T]) candidates(value operand) []T {
+	if value.Kind >= message.FloatValue {
 		return f.ofIntegers
 	}
 	if k, ok := keyOf(value); ok {
@@ -129,7 +143,13 @@ func (x *Index[T]) sharing(t term) int {
 
 // Add adds a subscriber with its selector, which may be nil.
 func (x *Index[T]) Add(s *Selector, v T) {
-	if len(s.indexTerms()) == 0 {
+	switch {
+	case len(s.indexTerms()) > 0:
+	case s != nil && s.isQuick:
+		i, _ := x.findTested(v)
+		x.tested = slices.Insert(x.tested, i, tested[T]{s.root, boundsOf(s.root), v})
+		return
+	default:
 		x.others = with(x.others, v)
 		return
 	}
@@ -154,6 +174,9 @@ func (x *Index[T]) Add(s *Selector, v T) {
 // Remove undoes Add.
 func (x *Index[T]) Remove(s *Selector, v T) {
 	x.others = without(x.others, v)
+	if i, found := x.findTested(v); found {
+		x.tested = slices.Delete(x.tested, i, i+1)
+	}
 	for _, t := range s.indexTerms() {
 		i := x.fieldIndex(t.field)
 		if i < 0 {
@@ -182,10 +205,10 @@ func (s *Selector) indexTerms() []term {
 
 // Candidates returns the subscribers whose selectors may match m, in the order of their numbers.
 // The caller must not change the list, which is valid until the index changes.
-func (x *Index[T]) Candidates(m Fields) []T {
+func (x *Index[T]) Candidates(m message.View) []T {
 	found, merged := x.others, false
-	for _, f := range x.fields {
-		switch more := f.candidates(m.Field(f.name)); {
+	add := func(more []T) {
+		switch {
 		case len(more) == 0:
 		case len(found) == 0:
 			found = more
@@ -195,8 +218,27 @@ func (x *Index[T]) Candidates(m Fields) []T {
 			found = append(found, more...)
 		}
 	}
+	for _, f := range x.fields {
+		add(f.candidates(m.Value(f.name)))
+	}
+	if len(x.tested) > 0 {
+		add(x.matching(m))
+	}
 	if merged {
 		slices.SortFunc(found, byNumber)
 	}
+	return found
+}
+
+func (x *Index[T]) matching(m message.View) (found []T) {
+	x.view.Reset(m)
+	for i := range x.tested {
+		t := &x.tested[i]
+		isExcluded := t.within.field != "" && t.within.exclude(x.view.Value(t.within.field))
+		if !isExcluded && holds(t.root, &x.view) {
+			found = append(found, t.subscriber)
+		}
+	}
+	x.view.Reset(message.View{})
 	return found
 }

@@ -3,6 +3,7 @@ package selector
 import (
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"hopwire/internal/domain/message"
@@ -11,7 +12,7 @@ import (
 // oneValue is a message in which every field has the same value.
 type oneValue struct{ value any }
 
-func (m oneValue) Field(string) any { return m.value }
+func (m oneValue) Value(string) message.Value { return message.ValueOf(m.value) }
 
 func TestALookupFindsEveryValueThatItsSelectorMatches(t *testing.T) {
 	values := []any{nil, true, "", "7", "x", int8(7), int16(7), int32(7), int64(7), int32(-7),
@@ -32,8 +33,8 @@ func TestALookupFindsEveryValueThatItsSelectorMatches(t *testing.T) {
 		}
 		matches := 0
 		for _, v := range values {
-			k, ok := message.KeyOf(v)
-			found := ok && slices.ContainsFunc(s.Lookup(), func(all []message.Equality) bool {
+			k, ok := message.KeyOf(message.ValueOf(v))
+			found := ok && slices.ContainsFunc(s.Lookup(), func(all []message.Condition) bool {
 				return slices.Contains(all[0].Keys, k)
 			})
 			if s.Matches(oneValue{v}) {
@@ -50,9 +51,8 @@ func TestALookupFindsEveryValueThatItsSelectorMatches(t *testing.T) {
 }
 
 func TestSelectorsThatNeedAScanHaveNoLookup(t *testing.T) {
-	for _, text := range []string{"", "a <> 7", "NOT (a = 7)", "a = 7 OR b > 1", "a LIKE 'x%'",
-		"a = b", "a = 7.5", "a = TRUE", "a NOT IN ('x')", "JMSXDeliveryCount = 1",
-		convertPrefix + "a = '7.5'", convertPrefix + "a = 'nan'"} {
+	for _, text := range []string{"", "a + b = c + d", "a = 7 OR JMSExpiration > 1", "1 = 1",
+		"JMSXDeliveryCount = 1", "REGEX('x', a)", "a LIKE '" + strings.Repeat("%x", 100) + "'"} {
 		s, err := Parse(text)
 		if err != nil {
 			t.Fatal(err)

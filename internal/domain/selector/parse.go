@@ -267,7 +267,8 @@ func (p *parser) order(op string, left, right node, pos int) (node, error) {
 			return nil, err
 		}
 	}
-	return &order{op: op, left: left, right: right, convert: p.convert}, nil
+	holds := [3]bool{op[0] == '<', strings.HasSuffix(op, "="), op[0] == '>'}
+	return &order{holds: holds, left: left, right: right, convert: p.convert}, nil
 }
 
 func (p *parser) like(left node, negate bool) (node, error) {
@@ -416,10 +417,10 @@ func (p *parser) unary() (node, error) {
 func negated(arg node) node {
 	if l, ok := arg.(*literal); ok {
 		if n, ok := l.value.(*big.Int); ok {
-			return &literal{narrow(new(big.Int).Neg(n))}
+			return newLiteral(narrow(new(big.Int).Neg(n)))
 		}
-		if v, err := negate(l.value); err == nil && v != nil {
-			return &literal{v}
+		if v := negate(l.operand); !isUnknown(v) {
+			return newLiteral(v.Any())
 		}
 	}
 	return &negative{arg}
@@ -436,12 +437,12 @@ func (p *parser) query(op token) (node, error) {
 	}
 	if op.text == "XQUERY" {
 		p.warnings = append(p.warnings, "XQUERY is never true: no broker evaluates it")
-		return &literal{false}, nil
+		return newLiteral(false), nil
 	}
 	compiled, err := xpath.Compile(expr)
 	if errors.Is(err, xpath.ErrMalformed) { // ActiveMQ accepts such a selector
 		p.warnings = append(p.warnings, fmt.Sprintf("XPATH %.*q is never true: %v", maxQuoted, expr, err))
-		return &literal{false}, nil
+		return newLiteral(false), nil
 	}
 	if err != nil {
 		return nil, p.fail(op.pos, "XPATH: %v", err)
@@ -455,11 +456,11 @@ func (p *parser) primary() (node, error) {
 	t := p.tok
 	switch {
 	case t.kind == kindString, t.kind == kindNumber:
-		return &literal{t.value}, p.advance()
+		return newLiteral(t.value), p.advance()
 	case p.is("TRUE"), p.is("FALSE"):
-		return &literal{t.text == "TRUE"}, p.advance()
+		return newLiteral(t.text == "TRUE"), p.advance()
 	case p.is("NULL"):
-		return &literal{nil}, p.advance()
+		return newLiteral(nil), p.advance()
 	case p.is("("):
 		if err := p.advance(); err != nil {
 			return nil, err

@@ -51,10 +51,8 @@ func (t Tri) String() string {
 
 // Fields is a message as a selector sees it.
 type Fields interface {
-	// Field returns the header field or property called name: nil when the message lacks it, else
-	// a bool, int8, int16, int32, int64, float32, float64 or string. Any other type counts as a
-	// value that compares with nothing.
-	Field(name string) any
+	// Value returns the header field or property called name, or NULL if the message lacks it.
+	Value(name string) message.Value
 }
 
 // Selector is a parsed selector, safe for concurrent use.
@@ -65,6 +63,7 @@ type Selector struct {
 	warnings []string
 	wild     bool
 	terms    []term // for an Index
+	isQuick  bool   // see cost
 	lookup   message.Lookup
 }
 
@@ -107,11 +106,17 @@ func Parse(text string) (*Selector, error) {
 	}
 	slices.Sort(p.ids)
 	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
-		wild: p.wild, terms: exactTermsOf(root), lookup: lookupOf(root)}, nil
+		wild: p.wild, terms: exactTermsOf(root), lookup: lookupOf(root),
+		isQuick: costOf(root).isQuick()}, nil
 }
 
 // Matches reports whether m is selected. A nil selector selects everything.
-func (s *Selector) Matches(m Fields) bool { return s.Eval(m) == True }
+func (s *Selector) Matches(m Fields) bool { return s == nil || holds(s.root, m) }
+
+func holds(n node, m Fields) bool {
+	v, err := n.eval(m)
+	return err == nil && isTrue(v)
+}
 
 // Eval returns the truth value of the selector for m; a selector that fails on m is Unknown.
 func (s *Selector) Eval(m Fields) Tri {
@@ -129,10 +134,10 @@ func (s *Selector) Check(m Fields) (Tri, error) {
 	if err != nil {
 		return Unknown, err
 	}
-	switch v {
-	case nil:
+	switch {
+	case isUnknown(v):
 		return Unknown, nil
-	case true:
+	case isTrue(v):
 		return True, nil
 	}
 	return False, nil

@@ -7,12 +7,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"hopwire/internal/domain/message"
 )
 
 // fields is a message made of a map.
 type fields map[string]any
 
-func (f fields) Field(name string) any { return f[name] }
+func (f fields) Value(name string) message.Value { return message.ValueOf(f[name]) }
 
 // lines returns the lines of a test data file without comments.
 func lines(t *testing.T, path string) []string {

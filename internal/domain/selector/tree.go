@@ -3,14 +3,15 @@ package selector
 import (
 	"errors"
 	"math"
-	"math/big"
+
+	"hopwire/internal/domain/message"
 )
 
-// node is a part of the tree. eval returns nil for Unknown, a bool, a number (int8 to int64,
-// float32, float64, *big.Int), a string, a list or opaque; an error ends the whole evaluation.
+// node is a part of the tree. eval returns NULL for Unknown; an error ends the whole evaluation.
+// Only functions and the + of strings allocate.
 type node interface {
-	eval(m Fields) (any, error)
-	isBoolean() bool // eval returns a bool or nil
+	eval(m Fields) (operand, error)
+	isBoolean() bool // eval returns a boolean or NULL
 }
 
 // A node embeds value or condition to implement isBoolean.
@@ -22,20 +23,25 @@ type (
 func (value) isBoolean() bool     { return false }
 func (condition) isBoolean() bool { return true }
 
-// opaque stands for a field whose type has no operators: it is not null and equals nothing.
-type opaque struct{}
+func isUnknown(v operand) bool { return v.Kind == message.NullValue }
+func isTrue(v operand) bool    { return v.Kind == message.BoolValue && v.Bits != 0 }
 
 // list is what MAKELIST and SPLIT return.
 type list []any
 
-type literal struct{ value any }
+type literal struct {
+	value   any // nil, a bool, an int32, int64, *big.Int or float64, or a string
+	operand operand
+}
+
+func newLiteral(v any) *literal { return &literal{value: v, operand: operandOf(v)} }
 
 func (n *literal) isBoolean() bool {
 	_, ok := n.value.(bool)
 	return ok || n.value == nil
 }
 
-func (n *literal) eval(Fields) (any, error) { return n.value, nil }
+func (n *literal) eval(Fields) (operand, error) { return n.operand, nil }
 
 // identifier reads a field; end is where the name ends in the text.
 type identifier struct {
@@ -44,43 +50,31 @@ type identifier struct {
 	end  int
 }
 
-func (n *identifier) eval(m Fields) (any, error) {
-	v := m.Field(n.name)
-	switch v.(type) {
-	case nil, bool, int8, int16, int32, int64, float32, float64, string:
-		return v, nil
-	}
-	return opaque{}, nil
-}
+func (n *identifier) eval(m Fields) (operand, error) { return m.Value(n.name), nil }
 
 // truth makes a condition of an identifier: anything but the boolean true is False.
 type truth struct{ *identifier }
 
 func (truth) isBoolean() bool { return true }
 
-func (n *truth) eval(m Fields) (any, error) {
-	v, err := n.identifier.eval(m)
-	if v == nil || err != nil {
-		return nil, err
+func (n *truth) eval(m Fields) (operand, error) {
+	v := m.Value(n.name)
+	if isUnknown(v) {
+		return v, nil
 	}
-	return v == true, nil
+	return message.Bool(isTrue(v)), nil
 }
 
 type not struct{ arg node }
 
 func (not) isBoolean() bool { return true }
 
-func (n *not) eval(m Fields) (any, error) {
+func (n *not) eval(m Fields) (operand, error) {
 	v, err := n.arg.eval(m)
-	return flip(v, true), err
-}
-
-// flip negates a truth value when negate is set; Unknown stays Unknown.
-func flip(v any, negate bool) any {
-	if b, ok := v.(bool); ok {
-		return b != negate
+	if v.Kind != message.BoolValue {
+		return operand{}, err
 	}
-	return nil
+	return message.Bool(!isTrue(v)), err
 }
 
 // logical is AND (decisive is false) or OR (decisive is true). The first operand with the decisive
@@ -91,18 +85,16 @@ type logical struct {
 	list     []node
 }
 
-func (n *logical) eval(m Fields) (any, error) {
-	var result any = !n.decisive
+func (n *logical) eval(m Fields) (operand, error) {
+	result := message.Bool(!n.decisive)
 	for _, c := range n.list {
-		v, err := c.eval(m)
-		if err != nil {
-			return nil, err
-		}
-		if v == n.decisive {
-			return n.decisive, nil
-		}
-		if v == nil {
-			result = nil
+		switch v, err := c.eval(m); {
+		case err != nil:
+			return operand{}, err
+		case isUnknown(v):
+			result = v
+		case isTrue(v) == n.decisive:
+			return v, nil
 		}
 	}
 	return result, nil
@@ -114,18 +106,9 @@ type isNull struct {
 	negate bool
 }
 
-func (n *isNull) eval(m Fields) (any, error) {
+func (n *isNull) eval(m Fields) (operand, error) {
 	v, err := n.arg.eval(m)
-	return (v == nil) != n.negate, err
-}
-
-// both evaluates two nodes; the right one only when the left one is not null.
-func both(m Fields, left, right node) (l, r any, err error) {
-	if l, err = left.eval(m); err != nil || l == nil {
-		return nil, nil, err
-	}
-	r, err = right.eval(m)
-	return l, r, err
+	return message.Bool(isUnknown(v) != n.negate), err
 }
 
 // equal is = and <>. Nulls behave as in ActiveMQ: null = value is Unknown, value = null is False,
@@ -136,48 +119,41 @@ type equal struct {
 	negate, convert bool
 }
 
-func (n *equal) eval(m Fields) (any, error) {
+func (n *equal) eval(m Fields) (operand, error) {
 	l, err := n.left.eval(m)
 	if err != nil {
-		return nil, err
+		return operand{}, err
 	}
 	r, err := n.right.eval(m)
 	switch {
-	case err != nil || l == nil && r != nil:
-		return nil, err
-	case l == nil || r == nil:
-		return (l == r) != n.negate, nil
+	case err != nil, isUnknown(l) && !isUnknown(r):
+		return operand{}, err
+	case isUnknown(r):
+		return message.Bool(isUnknown(l) != n.negate), nil
 	}
 	c, ok := compare(l, r, n.convert)
-	return (ok && c == 0) != n.negate, nil
+	return message.Bool((ok && c == 0) != n.negate), nil
 }
 
-// order is one of < <= > >=.
+// order is one of < <= > >=. Its right side is evaluated only if the left one is not null.
 type order struct {
 	condition
-	op          string
+	holds       [3]bool // if the left side is less, equal and greater
 	left, right node
 	convert     bool
 }
 
-func (n *order) eval(m Fields) (any, error) {
-	l, r, err := both(m, n.left, n.right)
-	if err != nil || l == nil || r == nil {
-		return nil, err
+func (n *order) eval(m Fields) (operand, error) {
+	l, err := n.left.eval(m)
+	if err != nil || isUnknown(l) {
+		return operand{}, err
+	}
+	r, err := n.right.eval(m)
+	if err != nil || isUnknown(r) {
+		return operand{}, err
 	}
 	c, ok := compare(l, r, n.convert)
-	if !ok {
-		return false, nil
-	}
-	switch n.op {
-	case "<":
-		return c < 0, nil
-	case "<=":
-		return c <= 0, nil
-	case ">":
-		return c > 0, nil
-	}
-	return c >= 0, nil
+	return message.Bool(ok && n.holds[c+1]), nil
 }
 
 // in tests a string property; a value that is not a string makes it Unknown, negated or not.
@@ -188,12 +164,11 @@ type in struct {
 	negate bool
 }
 
-func (n *in) eval(m Fields) (any, error) {
-	v, err := n.arg.eval(m)
-	if s, ok := v.(string); ok && err == nil {
-		return n.set[s] != n.negate, nil
+func (n *in) eval(m Fields) (operand, error) {
+	if v := m.Value(n.arg.name); v.Kind == message.StringValue {
+		return message.Bool(n.set[v.Text] != n.negate), nil
 	}
-	return nil, err
+	return operand{}, nil
 }
 
 // like tests a string against a pattern; a value that is not a string is not like anything.
@@ -204,13 +179,13 @@ type like struct {
 	negate  bool
 }
 
-func (n *like) eval(m Fields) (any, error) {
+func (n *like) eval(m Fields) (operand, error) {
 	v, err := n.arg.eval(m)
-	if v == nil || err != nil {
-		return nil, err
+	if err != nil || isUnknown(v) {
+		return operand{}, err
 	}
-	s, ok := v.(string)
-	return (ok && matchLike(n.pattern, s)) != n.negate, nil
+	isLike := v.Kind == message.StringValue && matchLike(n.pattern, v.Text)
+	return message.Bool(isLike != n.negate), nil
 }
 
 // negative is the unary minus; a value that is not a number becomes Unknown.
@@ -218,35 +193,26 @@ type negative struct{ arg node }
 
 func (negative) isBoolean() bool { return false }
 
-func (n *negative) eval(m Fields) (any, error) {
+func (n *negative) eval(m Fields) (operand, error) {
 	v, err := n.arg.eval(m)
-	if err != nil {
-		return nil, err
-	}
-	return negate(v)
+	return negate(v), err
 }
 
-func negate(v any) (any, error) {
-	switch v := v.(type) {
-	case int8:
-		return -int32(v), nil
-	case int16:
-		return -int32(v), nil
-	case int32:
-		return -v, nil
-	case int64:
-		return -v, nil
-	case float32:
-		return -v, nil
-	case float64:
-		return -v, nil
-	case *big.Int:
-		return new(big.Int).Neg(v), nil
+// negate never gets a BigValue, because the parser folds the sign into such a literal.
+func negate(v operand) operand {
+	switch {
+	case !isNumber(v):
+		return operand{}
+	case v.Kind >= message.FloatValue:
+		return message.Floating(v.Kind, -v.Float())
+	case v.Kind == message.LongValue:
+		return operand{Kind: v.Kind, Bits: -v.Bits}
 	}
-	return nil, nil
+	return operand{Kind: message.IntValue, Bits: int64(-int32(v.Bits))}
 }
 
-// arithmetic is one of + - * / %. With a string on the left, + concatenates.
+// arithmetic is one of + - * / %. With a string on the left, + concatenates. Its right side is
+// evaluated only if the left one is not null.
 type arithmetic struct {
 	value
 	op          byte
@@ -255,36 +221,55 @@ type arithmetic struct {
 
 var errNotNumber = errors.New("arithmetic on a value that is not a number")
 
-func (n *arithmetic) eval(m Fields) (any, error) {
-	l, r, err := both(m, n.left, n.right)
-	if err != nil || l == nil || r == nil {
-		return nil, err
+func (n *arithmetic) eval(m Fields) (operand, error) {
+	l, err := n.left.eval(m)
+	if err != nil || isUnknown(l) {
+		return operand{}, err
 	}
-	if s, ok := l.(string); ok && n.op == '+' {
-		right := text(r)
-		if err := checkLength(len(s) + len(right)); err != nil {
-			return nil, err
-		}
-		return s + right, nil
-	}
-	lr, rr := rank(l), rank(r)
+	r, err := n.right.eval(m)
 	switch {
-	case lr == 0 || rr == 0:
-		return nil, errNotNumber
+	case err != nil || isUnknown(r):
+		return operand{}, err
+	case l.Kind == message.StringValue && n.op == '+':
+		return concatenate(l.Text, r)
+	case !isNumber(l) || !isNumber(r):
+		return operand{}, errNotNumber
 	case n.op == '/':
-		return toFloat(l) / toFloat(r), nil
+		return message.Floating(message.DoubleValue, toFloat(l)/toFloat(r)), nil
 	case n.op == '%':
-		return math.Mod(toFloat(l), toFloat(r)), nil
-	case lr >= rankFloat || rr >= rankFloat:
-		return combine(n.op, toFloat(l), toFloat(r)), nil
-	case lr == rankLong || rr == rankLong:
-		return combine(n.op, toInt(l), toInt(r)), nil
+		return message.Floating(message.DoubleValue, remainder(toFloat(l), toFloat(r))), nil
+	case max(l.Kind, r.Kind) >= message.FloatValue:
+		return message.Floating(message.DoubleValue, combine(n.op, toFloat(l), toFloat(r))), nil
+	case l.Kind == message.LongValue || r.Kind == message.LongValue:
+		return operand{Kind: message.LongValue, Bits: combine(n.op, l.Bits, r.Bits)}, nil
 	}
-	return combine(n.op, int32(toInt(l)), int32(toInt(r))), nil
+	result := combine(n.op, int32(l.Bits), int32(r.Bits))
+	return operand{Kind: message.IntValue, Bits: int64(result)}, nil
+}
+
+func concatenate(left string, r operand) (operand, error) {
+	right := r.Text
+	if right == "" {
+		right = text(r.Any())
+	}
+	if err := checkLength(len(left) + len(right)); err != nil {
+		return operand{}, err
+	}
+	return operand{Kind: message.StringValue, Text: left + right}, nil
+}
+
+// remainder is math.Mod, which is slow, with a shortcut for positive whole numbers.
+func remainder(l, r float64) float64 {
+	const exact = 1 << 53
+	isSmall := l > 0 && r > 0 && l < exact && r < exact
+	if isSmall && l == math.Trunc(l) && r == math.Trunc(r) {
+		return float64(int64(l) % int64(r))
+	}
+	return math.Mod(l, r)
 }
 
 // combine applies + - or *. Integers wrap around on overflow, as in Java.
-func combine[T int32 | int64 | float64](op byte, l, r T) any {
+func combine[T int32 | int64 | float64](op byte, l, r T) T {
 	switch op {
 	case '+':
 		return l + r

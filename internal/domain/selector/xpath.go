@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector/xpath"
 )
 
@@ -46,7 +47,9 @@ func document(m Fields) (*xpath.Document, error) {
 // feature.
 type xpathRoot struct{ node }
 
-func (n *xpathRoot) eval(m Fields) (any, error) { return n.node.eval(&withDocument{Fields: m}) }
+func (n *xpathRoot) eval(m Fields) (operand, error) {
+	return n.node.eval(&withDocument{Fields: m})
+}
 
 // xpathTest is False for a body that is not XML. If a limit is exceeded it fails instead, so that
 // NOT does not select the message.
@@ -55,20 +58,20 @@ type xpathTest struct {
 	expr *xpath.Expr
 }
 
-func (n *xpathTest) eval(m Fields) (any, error) {
+func (n *xpathTest) eval(m Fields) (operand, error) {
 	o, _ := m.(*withDocument)
 	if o.doc == nil && o.err == nil {
 		o.doc, o.err = document(o.Fields)
 	}
 	if errors.Is(o.err, xpath.ErrMalformed) {
-		return false, nil
+		return message.Bool(false), nil
 	}
 	if o.err != nil {
-		return nil, fmt.Errorf("XPATH: %w", o.err)
+		return operand{}, fmt.Errorf("XPATH: %w", o.err)
 	}
 	is, err := n.expr.Test(o.doc)
 	if err != nil {
-		return nil, fmt.Errorf("XPATH: %w", err)
+		return operand{}, fmt.Errorf("XPATH: %w", err)
 	}
-	return is, nil
+	return message.Bool(is), nil
 }

@@ -1,0 +1,230 @@
+package message
+
+import (
+	"encoding/binary"
+	"math"
+	"unsafe"
+
+	"hopwire/openwire/primitive"
+)
+
+// ValueKind is the type of a Value. The numbers are in the order from narrow to wide.
+type ValueKind uint8
+
+// The kinds of value.
+const (
+	NullValue  ValueKind = iota
+	OtherValue           // of a type without operators, such as bytes
+	BoolValue
+	StringValue
+	ByteValue
+	ShortValue
+	IntValue
+	LongValue
+	BigValue // an integer beyond 64 bits, which only a selector's text can contain
+	FloatValue
+	DoubleValue
+)
+
+// Value is a header or a property as a selector sees it. Unlike an interface, it needs no
+// allocation. The zero Value is NULL.
+type Value struct {
+	Kind ValueKind
+	// Bits is an integer, 1 for true, or the bits of a float64. Of a BigValue it has the lowest 64.
+	Bits int64
+	// Text is a string, or the digits of a BigValue. It may share the memory of a message.
+	Text string
+}
+
+// ValueOf converts a result of View.Field.
+func ValueOf(v any) Value {
+	switch v := v.(type) {
+	case nil:
+		return Value{}
+	case bool:
+		return Bool(v)
+	case string:
+		return Value{Kind: StringValue, Text: v}
+	case int8:
+		return Value{Kind: ByteValue, Bits: int64(v)}
+	case int16:
+		return Value{Kind: ShortValue, Bits: int64(v)}
+	case int32:
+		return Value{Kind: IntValue, Bits: int64(v)}
+	case int64:
+		return Value{Kind: LongValue, Bits: v}
+	case float32:
+		return Floating(FloatValue, float64(v))
+	case float64:
+		return Floating(DoubleValue, v)
+	}
+	return Value{Kind: OtherValue}
+}
+
+// Bool returns a BoolValue.
+func Bool(b bool) Value {
+	if b {
+		return Value{Kind: BoolValue, Bits: 1}
+	}
+	return Value{Kind: BoolValue}
+}
+
+// Floating returns a FloatValue or a DoubleValue.
+func Floating(kind ValueKind, f float64) Value {
+	return Value{Kind: kind, Bits: int64(math.Float64bits(f))}
+}
+
+// Float returns the number in a FloatValue or a DoubleValue.
+func (v Value) Float() float64 { return math.Float64frombits(uint64(v.Bits)) }
+
+// IsInteger reports whether the value is an integer of at most 64 bits.
+func (v Value) IsInteger() bool { return v.Kind >= ByteValue && v.Kind <= LongValue }
+
+// Value is Field as a Value. It allocates nothing for the usual properties and headers.
+func (v View) Value(name string) Value {
+	if len(name) > 3 && name[:3] == "JMS" {
+		if value, isHeader := v.header(name); isHeader {
+			return value
+		}
+	}
+	if value, isUsual := usualProperty(v.Properties, name); isUsual {
+		return value
+	}
+	return ValueOf(v.Field(name))
+}
+
+// scalarBytes is the size of the values that have a fixed one, by their primitive.Code.
+var scalarBytes = [...]uint8{primitive.CodeNull: 0, primitive.CodeBool: 1, primitive.CodeByte: 1,
+	primitive.CodeChar: 2, primitive.CodeShort: 2, primitive.CodeInt: 4, primitive.CodeLong: 8,
+	primitive.CodeDouble: 8, primitive.CodeFloat: 4}
+
+// usualProperty is a quick primitive.LookupProperty for a well-formed map of numbers, booleans and
+// short strings. isUsual is false for any other map, and for a name or a text beyond ASCII.
+func usualProperty(raw []byte, name string) (v Value, isUsual bool) {
+	const countBytes, lengthBytes = 4, 2
+	if len(raw) < countBytes {
+		return Value{}, len(raw) == 0
+	}
+	var found []byte // the code and the data of the last entry with that name
+	at := countBytes
+	for n := binary.BigEndian.Uint32(raw); n > 0; n-- {
+		if at+lengthBytes > len(raw) {
+			return v, false
+		}
+		nameAt := at + lengthBytes
+		codeAt := nameAt + int(binary.BigEndian.Uint16(raw[at:]))
+		if codeAt >= len(raw) {
+			return v, false
+		}
+		at = codeAt + 1
+		switch code := primitive.Code(raw[codeAt]); {
+		case int(code) < len(scalarBytes):
+			at += int(scalarBytes[code])
+		case code == primitive.CodeString && at+lengthBytes <= len(raw):
+			at += lengthBytes + int(binary.BigEndian.Uint16(raw[at:]))
+		default:
+			return v, false
+		}
+		if at > len(raw) {
+			return v, false
+		}
+		if codeAt-nameAt == len(name) && string(raw[nameAt:codeAt]) == name {
+			found = raw[codeAt:at]
+		}
+	}
+	if !primitive.ASCII(name) {
+		return v, false
+	}
+	if found == nil {
+		return Value{}, true
+	}
+	return decodeUsual(primitive.Code(found[0]), found[1:])
+}
+
+func decodeUsual(code primitive.Code, data []byte) (v Value, isUsual bool) {
+	switch order := binary.BigEndian; code {
+	case primitive.CodeBool:
+		return Bool(data[0] != 0), true
+	case primitive.CodeByte:
+		return Value{Kind: ByteValue, Bits: int64(int8(data[0]))}, true
+	case primitive.CodeShort:
+		return Value{Kind: ShortValue, Bits: int64(int16(order.Uint16(data)))}, true
+	case primitive.CodeInt:
+		return Value{Kind: IntValue, Bits: int64(int32(order.Uint32(data)))}, true
+	case primitive.CodeLong:
+		return Value{Kind: LongValue, Bits: int64(order.Uint64(data))}, true
+	case primitive.CodeFloat:
+		return Floating(FloatValue, float64(math.Float32frombits(order.Uint32(data)))), true
+	case primitive.CodeDouble:
+		return Value{Kind: DoubleValue, Bits: int64(order.Uint64(data))}, true
+	case primitive.CodeString:
+		// The encoded properties of a message are replaced, but never changed in place.
+		text := unsafe.String(unsafe.SliceData(data), len(data))[2:]
+		return Value{Kind: StringValue, Text: text}, primitive.ASCII(text)
+	default:
+		return v, false
+	}
+}
+
+// maxCachedFields limits the search in a CachedView.
+const maxCachedFields = 16
+
+// CachedView is a View that looks each field up only once, for all the selectors that read one
+// message.
+type CachedView struct {
+	View
+	count  int
+	names  [maxCachedFields]string
+	values [maxCachedFields]Value
+}
+
+// Reset makes the view show another message. With the zero View, it keeps no message alive.
+func (c *CachedView) Reset(v View) {
+	c.View = v
+	for i := range c.count {
+		c.values[i].Text = ""
+	}
+	c.count = 0
+}
+
+// Value is View.Value.
+func (c *CachedView) Value(name string) Value {
+	for i, cached := range c.names[:c.count] {
+		if cached == name {
+			return c.values[i]
+		}
+	}
+	v := c.View.Value(name)
+	if c.count < maxCachedFields {
+		c.names[c.count] = name
+		c.values[c.count] = v
+		c.count++
+	}
+	return v
+}
+
+// Any is the reverse of ValueOf. It returns an empty struct for an OtherValue and a BigValue.
+func (v Value) Any() any {
+	switch v.Kind {
+	case NullValue:
+		return nil
+	case BoolValue:
+		return v.Bits != 0
+	case StringValue:
+		return v.Text
+	case ByteValue:
+		return int8(v.Bits)
+	case ShortValue:
+		return int16(v.Bits)
+	case IntValue:
+		return int32(v.Bits)
+	case LongValue:
+		return v.Bits
+	case FloatValue:
+		return float32(v.Float())
+	case DoubleValue:
+		return v.Float()
+	default:
+		return struct{}{}
+	}
+}
