@@ -3,6 +3,8 @@ package cli
 import (
 	"flag"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +19,8 @@ const commandsPageHead = `# Commands
 
 <!-- Generated from the program's help: go test ./internal/cli -run ReferenceOfCommands -update -->
 
-'hopwire help COMMAND' prints the same text. Unless a command lists its own, the exit codes are:
+'hopwire help COMMAND' prints the same text, with the command's [shared flags](#shared-flags).
+Unless a command lists its own, the exit codes are:
 
 | Code | Meaning |
 |---|---|
@@ -50,7 +53,52 @@ such as '--msgTTL', also take a number of milliseconds. '--selector', or '-s', t
 // markdown escapes help text, in which these characters have no special meaning.
 var markdown = strings.NewReplacer("|", `\|`, "*", `\*`, "<", "&lt;", "$", `\$`, "~", `\~`).Replace
 
-func writeCommand(page *strings.Builder, command *kong.Node) {
+// flagSet is a set of flags that the page describes once, for all commands that take it.
+type flagSet struct {
+	title string
+	rows  []string
+}
+
+// sharedFlags names the flags of each set, as one command has them.
+var sharedFlags = []struct{ title, command, flags string }{
+	{"Choosing a broker", "status", "broker pid data-dir url user password-file ca password"},
+	{"Acting on all brokers", "purge", "all-brokers"},
+	{"Selecting messages", "purge", "selector grep ignore-case group"},
+	{"Connecting as a client", "send", "brokerUrl broker"},
+	{"Logging in as a client", "send", "user password password-file"},
+	{"A client's key stores", "send", "trustStore.* keyStore.* keyFile"},
+	{"Reading a configuration", "start", "compat define"},
+	{"Starting a broker", "start",
+		"check no-wait ignore-.* strict-listeners allow-new-connectors no-sharing no-history trace"},
+	{"The HTTP port", "start", "http.*"},
+	{"The JMX port", "start", "jmx.*"},
+	{"The log", "start", "log-.*"},
+}
+
+func flagSets(commands []*kong.Node) (sets []flagSet) {
+	for _, shared := range sharedFlags {
+		set := flagSet{title: shared.title}
+		names := regexp.MustCompile("^(" + strings.ReplaceAll(shared.flags, " ", "|") + ")$")
+		i := slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == shared.command })
+		for _, f := range commands[i].Flags {
+			if names.MatchString(f.Name) {
+				set.rows = append(set.rows, flagRow(f))
+			}
+		}
+		sets = append(sets, set)
+	}
+	return sets
+}
+
+func flagRow(f *kong.Flag) string {
+	return fmt.Sprintf("| `%s` | %s |\n", strings.ReplaceAll(f.String(), "|", `\|`), markdown(f.Help))
+}
+
+func (s flagSet) link() string {
+	return "[" + strings.ToLower(s.title[:1]) + s.title[1:] + "](#" + golden.Anchor(s.title) + ")"
+}
+
+func writeCommand(page *strings.Builder, command *kong.Node, sets []flagSet) {
 	fmt.Fprintf(page, "\n## %s\n\n%s\n\n    hopwire %s\n", command.Name, command.Help,
 		command.Summary())
 	if command.Detail != "" {
@@ -62,14 +110,24 @@ func writeCommand(page *strings.Builder, command *kong.Node) {
 			page.WriteString(line)
 		}
 	}
-	if len(command.Positional)+len(command.Flags) > 0 {
-		page.WriteString("\n| Argument or flag | Meaning |\n|---|---|\n")
-	}
+	var rows, links []string
 	for _, arg := range command.Positional {
-		fmt.Fprintf(page, "| `%s` | %s |\n", arg.Summary(), markdown(arg.Help))
+		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", arg.Summary(), markdown(arg.Help)))
 	}
 	for _, f := range command.Flags {
-		fmt.Fprintf(page, "| `%s` | %s |\n", strings.ReplaceAll(f.String(), "|", `\|`), markdown(f.Help))
+		rows = append(rows, flagRow(f))
+	}
+	for _, set := range sets {
+		if !slices.ContainsFunc(set.rows, func(row string) bool { return !slices.Contains(rows, row) }) {
+			rows = slices.DeleteFunc(rows, func(row string) bool { return slices.Contains(set.rows, row) })
+			links = append(links, set.link())
+		}
+	}
+	if len(rows) > 0 {
+		page.WriteString("\n| Argument or flag | Meaning |\n|---|---|\n" + strings.Join(rows, ""))
+	}
+	if len(links) > 0 {
+		page.WriteString("\nShared flags: " + strings.Join(links, ", ") + ".\n")
 	}
 }
 
@@ -90,8 +148,22 @@ func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
 		fmt.Fprintf(&page, "| [`%[1]s`](#%[1]s) | %s |\n", command.Name, command.Help)
 	}
 	page.WriteString("\nA flag shown with a value in place of a placeholder has that default.\n")
+	sets := flagSets(parser.Model.Children)
 	for _, command := range parser.Model.Children {
-		writeCommand(&page, command)
+		writeCommand(&page, command, sets)
+	}
+	page.WriteString("\n## Shared flags\n")
+	for _, set := range sets {
+		fmt.Fprintf(&page, "\n### %s\n\n| Flag | Meaning |\n|---|---|\n%s", set.title,
+			strings.Join(set.rows, ""))
 	}
 	golden.Page(t, "../../docs/reference/commands.md", page.String(), *updateCommands)
+	for _, command := range parser.Model.Children {
+		text := golden.SectionWithLinks(page.String(), command.Name)
+		for _, f := range command.Flags {
+			if !strings.Contains(text, flagRow(f)) {
+				t.Errorf("the page does not lead from %s to --%s", command.Name, f.Name)
+			}
+		}
+	}
 }

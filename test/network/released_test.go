@@ -163,7 +163,7 @@ func TestLevel4KeepsItsBytes(t *testing.T) {
 }
 
 func TestEachKindOfCommandIsPinnedAndDescribed(t *testing.T) {
-	const page = "../../docs/reference/bridge-protocol.md"
+	const page = "../../docs/contributing/bridge-protocol.md"
 	described, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -1,12 +1,15 @@
 package schema
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"hopwire/test/kit/golden"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/configuration.md")
@@ -27,6 +30,22 @@ func TestTheReferenceSaysWhatTheSchemaSays(t *testing.T) {
 	if string(got) != want {
 		t.Error("docs/reference/configuration.md is not that of the schema; " +
 			"go test ./internal/config/schema -update")
+	}
+}
+
+func TestEachAttributeIsDescribedInItsSectionOrInOneThatIsLinkedThere(t *testing.T) {
+	page := reference()
+	for _, e := range slices.Concat(Elements(), uriOptions) {
+		text := golden.SectionWithLinks(page, golden.Anchor(titleOf(e)))
+		for _, a := range e.Attributes {
+			if text != "" && (!strings.Contains(text, "`"+a.Name+"`") ||
+				!strings.Contains(text, a.description())) {
+				t.Errorf("the page does not lead from %s to %s", e.Name, a.Name)
+			}
+		}
+		if text == "" && !slices.Contains(oldStoreElements, e) && !slices.Contains(wildcardElements, e) {
+			t.Errorf("the page has no section for %s", e.Name)
+		}
 	}
 }
 
@@ -55,6 +74,7 @@ ActiveMQ refuses a file with a setting that is marked "Hopwire only".
 func reference() string {
 	var b strings.Builder
 	b.WriteString(introduction)
+	printed := printedRows{}
 	for _, section := range []struct {
 		title    string
 		elements []*Element
@@ -68,7 +88,7 @@ func reference() string {
 	} {
 		fmt.Fprintf(&b, "\n## %s\n", section.title)
 		for _, e := range section.elements {
-			referenceOf(&b, e)
+			referenceOf(&b, e, printed)
 		}
 	}
 	b.WriteString("\n## Transport schemes\n\n| Scheme | Protocol | Status |\n|---|---|---|\n")
@@ -78,11 +98,49 @@ func reference() string {
 	return b.String()
 }
 
-func referenceOf(b *strings.Builder, e *Element) {
-	title := "`<" + e.Name + ">`"
-	if slices.Contains(uriOptions, e) {
-		title = "`" + e.Name + "` options"
+// printedRows has the title of the first section that contains each row.
+type printedRows map[string]string
+
+// writeTable writes the rows of a section. Rows that an earlier section has become a link to it,
+// unless they are so short that the link would save little.
+func (printed printedRows) writeTable(b *strings.Builder, title, head string, rows []string) {
+	const minSharedWords = 30
+	shared := map[string][]string{}
+	for _, row := range rows {
+		printed[row] = cmp.Or(printed[row], title)
+		shared[printed[row]] = append(shared[printed[row]], row)
 	}
+	var own []string
+	var links strings.Builder
+	for _, row := range rows {
+		first := printed[row]
+		switch same := shared[first]; {
+		case first == title || len(strings.Fields(strings.Join(same, ""))) < minSharedWords:
+			own = append(own, row)
+		case row == same[0]:
+			names := make([]string, len(same))
+			for i := range same {
+				names[i] = strings.Fields(same[i])[1]
+			}
+			fmt.Fprintf(&links, "\nAs for [%s](#%s): %s.\n", first, golden.Anchor(first),
+				strings.Join(names, ", "))
+		}
+	}
+	if len(own) > 0 {
+		b.WriteString(head + strings.Join(own, ""))
+	}
+	b.WriteString(links.String())
+}
+
+func titleOf(e *Element) string {
+	if slices.Contains(uriOptions, e) {
+		return "`" + e.Name + "` options"
+	}
+	return "`<" + e.Name + ">`"
+}
+
+func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
+	title := titleOf(e)
 	fmt.Fprintf(b, "\n### %s\n\n%s\n", title, sentences(e.Doc, "status: "+e.Status.String(),
 		e.Gap.Consequence, e.Gap.Fix))
 	var rows, silent []string
@@ -98,24 +156,22 @@ func referenceOf(b *strings.Builder, e *Element) {
 				a.defaults(), status, doc))
 		}
 	}
-	if len(rows) > 0 {
-		b.WriteString("\n| Name | Type | Default | Status | Description |\n|---|---|---|---|---|\n")
-		b.WriteString(strings.Join(rows, ""))
-	}
+	printed.writeTable(b, title,
+		"\n| Name | Type | Default | Status | Description |\n|---|---|---|---|---|\n", rows)
 	if len(silent) > 0 {
 		fmt.Fprintf(b, "\nThese have no effect: %s.\n", strings.Join(silent, ", "))
 	}
-	if len(e.Properties) > 0 {
-		b.WriteString("\n| Child | Contains | Status | Description |\n|---|---|---|---|\n")
-	}
+	var children []string
 	for _, p := range e.Properties {
 		holds := strings.Join(p.Elements, ", ")
 		if p.List {
 			holds += " (any number)"
 		}
-		fmt.Fprintf(b, "| `<%s>` | %s | %s | %s |\n", p.Name, holds, max(p.Status, e.Status),
-			sentences(p.Doc, p.Gap.Consequence, p.Gap.Fix))
+		children = append(children, fmt.Sprintf("| `<%s>` | %s | %s | %s |\n", p.Name, holds,
+			max(p.Status, e.Status), sentences(p.Doc, p.Gap.Consequence, p.Gap.Fix)))
 	}
+	printed.writeTable(b, title, "\n| Child | Contains | Status | Description |\n|---|---|---|---|\n",
+		children)
 }
 
 func (a *Attribute) description() string {

@@ -11,5 +11,5 @@
 //   - A [NetworkDurable] keeps topic messages for remote durable subscribers between links.
 //
 // Between Hopwire brokers, all additions use OpenWire fields that ActiveMQ ignores. Their encodings
-// are released and must stay compatible; docs/reference/bridge-protocol.md lists them.
+// are released and must stay compatible; docs/contributing/bridge-protocol.md lists them.
 package network

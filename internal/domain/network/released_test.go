@@ -11,7 +11,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 // pinned checks a command in both directions.
 func pinned[T interface{ Encode() string }](t *testing.T, text string, value T,

@@ -9,7 +9,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 func TestTheHandshakeKeepsItsProperties(t *testing.T) {
 	offer := DefaultOffer()

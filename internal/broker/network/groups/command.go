@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// This file has the commands between neighbours; see docs/reference/bridge-protocol.md.
+// This file has the commands between neighbours; see docs/contributing/bridge-protocol.md.
 
 const (
 	commandKind      = "groups"

@@ -8,7 +8,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 func TestCommandsKeepTheirBytes(t *testing.T) {
 	golden.JSON[command](t, `{"clock":1, "id":2, "queue":"Q", "question":{"asker":"a", "groups":[3],

@@ -9,7 +9,7 @@ import (
 )
 
 // The literals in this file are what released brokers send, store and read. Add to them, but do not
-// change them; see docs/reference/bridge-protocol.md.
+// change them; see docs/contributing/bridge-protocol.md.
 
 func TestCommandsAndRecordsKeepTheirBytes(t *testing.T) {
 	golden.JSON[idsCommand](t, `{"takes":true, "stored":true, "refused":true}`)

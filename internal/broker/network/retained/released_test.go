@@ -10,7 +10,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 func TestAnEntryKeepsItsBytes(t *testing.T) {
 	const frame = "RbEBAwZjb25maWcBIAEAAQD4m7bBwcSCA+vXlf+8MQZJRDpodWIGSUQ6aHViAcKHoAM0BBgGSUQ6UC0x" +

@@ -7,7 +7,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 func TestCommandsKeepTheirBytes(t *testing.T) {
 	golden.JSON[command](t, `{"role":"hub", "release":"D", "resync":1, "echoed":2,

@@ -7,7 +7,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 func TestNotesKeepTheirBytes(t *testing.T) {
 	golden.JSON[note](t, `{"clientId":"D", "login":"u",

@@ -9,7 +9,7 @@ import (
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change
-// them; see docs/reference/bridge-protocol.md.
+// them; see docs/contributing/bridge-protocol.md.
 
 func TestRoutesKeepTheirBytes(t *testing.T) {
 	golden.JSON[route](t, `{"path":["a","b"], "topics":["t.*"], "excluded":["t.x"], "hops":64,
