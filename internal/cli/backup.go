@@ -51,7 +51,7 @@ func (f *configFlags) load(ctx context.Context, arg string, log io.Writer) (*ser
 		if err != nil {
 			return nil, command.UsageError(err.Error())
 		}
-		return server.Parse("default configuration", text, options)
+		return server.Parse(builtInName, text, options)
 	}
 	file, err := fileOf(arg)
 	if err != nil {

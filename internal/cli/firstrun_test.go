@@ -72,7 +72,8 @@ func TestNoHintNamesACommandThatDeletesMessages(t *testing.T) {
 	deletes := regexp.MustCompile(`hopwire (consumer|purge|delete|remove-durable)`)
 	words := slices.Collect(maps.Keys(activeMQCommands))
 	for _, guess := range guessedCommands {
-		if guess.words != "consume receive recv" { // these ask for that
+		asksForThat := guess.words == "consume receive recv" || guess.words == "rm del remove"
+		if !asksForThat {
 			words = append(words, strings.Fields(guess.words)...)
 		}
 	}

@@ -20,8 +20,9 @@ var activeMQCommands = map[string]string{
 	"query": "use hopwire status to list brokers, bridges and destinations",
 	"restart": "use hopwire stop, which waits until the broker has exited, then hopwire" +
 		" start FILE",
-	"console":       "use hopwire start FILE, which runs in the foreground",
-	"create":        "use hopwire init DIR to write a new configuration",
+	"console": "use hopwire start FILE, which runs in the foreground",
+	"create": "use hopwire init DIR to write a new configuration; a queue or a topic is created on" +
+		" first use, or at the start if <destinations> lists it",
 	"export":        "use hopwire browse QUEUE --export FILE, which keeps the messages",
 	"journal-audit": "use hopwire import --dry-run DIR to list what KahaDB's journals hold",
 }
@@ -46,6 +47,13 @@ var guessedCommands = []struct{ words, hint string }{
 	{"jobs scheduled", "use hopwire list jobs"},
 	{"info stat stats ps top brokers bridges", "use hopwire status"},
 	{"why diagnose doctor", "use hopwire explain"},
+	{"describe inspect", "use hopwire explain DESTINATION, or hopwire status for a broker"},
+	{"log logs events", "a broker logs to standard error, so see journalctl -u hopwire or its" +
+		" container's log; hopwire history lists its incidents"},
+	{"reload", "a broker with <runtimeConfigurationPlugin> reloads its file by itself; otherwise use" +
+		" hopwire stop, then hopwire start FILE"},
+	{"rm del remove", "use hopwire delete DESTINATION for a destination with its messages, or" +
+		" hopwire purge QUEUE for the messages alone"},
 	{"ping", "use hopwire health"},
 	{"run serve server up", "use hopwire start"},
 	{"shutdown down kill", "use hopwire stop"},

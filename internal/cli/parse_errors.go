@@ -33,6 +33,28 @@ var networkHints = map[string]string{
 		" whole network, use hopwire map or hopwire list queues --all-brokers",
 }
 
+// flagHints answers the flags that users know from other tools. A hint applies to a command that
+// has the flag in needs, or to the command with that name.
+var flagHints = []struct{ flags, needs, hint string }{
+	{"-o --output --format", "json", "use --json"},
+	{"-H --header --headers", "property", "use --property NAME=VALUE"},
+	{"-n --count", "send", "it sends one message; use hopwire producer --messageCount N"},
+	{"-n --count", "messageCount", "use --messageCount N"},
+	{"-w --watch --follow", "", "use hopwire tail DESTINATION to see new messages, or repeat the" +
+		" command with watch(1)"},
+}
+
+func flagHint(node *kong.Node, flag string) string {
+	for _, h := range flagHints {
+		hasFlag := slices.ContainsFunc(node.Flags, func(f *kong.Flag) bool { return f.Name == h.needs })
+		applies := h.needs == "" || h.needs == node.Name || hasFlag
+		if applies && slices.Contains(strings.Fields(h.flags), flag) {
+			return h.hint
+		}
+	}
+	return ""
+}
+
 var negativeValue = regexp.MustCompile(`^(--\w+): expected (?:int|time) value but got "(-\d\w*)"`)
 
 // addressFlags are the flags by which a command of Hopwire or of another broker finds its broker.
@@ -89,6 +111,9 @@ func explainParseError(err error, node *kong.Node) error {
 	if parts := unknownFlag.FindStringSubmatch(err.Error()); parts != nil {
 		if hint := addressHint(node); hint != "" && slices.Contains(addressFlags, parts[1]) {
 			return command.UsageError(fmt.Sprintf("%s has no %s: it %s", verb, parts[1], hint))
+		}
+		if hint := flagHint(node, parts[1]); hint != "" {
+			return command.UsageError(verb + " has no " + parts[1] + ": " + hint)
 		}
 		if hint := networkHints[verb]; hint != "" && parts[1] == "--all-brokers" {
 			return command.UsageError(verb + " has no --all-brokers: " + hint)

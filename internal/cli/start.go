@@ -150,7 +150,7 @@ func (c *startCommand) options(log *slog.Logger) hopwire.Options {
 func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options,
 ) (*hopwire.Setup, error) {
 	if len(c.Files) == 0 && c.builtIn != "" {
-		return hopwire.Parse("default configuration", c.builtIn, options)
+		return hopwire.Parse(builtInName, c.builtIn, options)
 	}
 	if len(c.Files) == 0 {
 		text, err := scaffold.DefaultBroker()
@@ -158,7 +158,7 @@ func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options
 			return nil, command.UsageError(err.Error())
 		}
 		options.OptionalConnectors = true // nobody has asked for them, and another broker may run here
-		return hopwire.Parse("default configuration", text, options)
+		return hopwire.Parse(builtInName, text, options)
 	}
 	file, err := fileOf(c.Files[i])
 	if err != nil {

@@ -141,14 +141,20 @@ func limits(l hopwire.Limits) string {
 // onDisk returns the note for a limit that exceeds the free disk space.
 func onDisk(free int64) string { return " (its disk has " + plural.Bytes(free) + " free)" }
 
+// builtInName stands in place of a path for the configuration that needs no file.
+const builtInName = "default configuration"
+
 // remarks lists the compatibility level and the settings that do not work as written.
 func remarks(setup *hopwire.Setup) terminal.Text {
 	var t strings.Builder
 	if l := setup.GuessedBase(); l != "" {
 		terminal.Fprintf(&t, "  guessed   %s\n", l)
 	}
-	for _, l := range setup.Compatibility() {
-		terminal.Fprintf(&t, "  compat    %s\n", l)
+	// The levels differ only in a default of network connectors, and the built-in file has none.
+	if setup.File() != builtInName {
+		for _, l := range setup.Compatibility() {
+			terminal.Fprintf(&t, "  compat    %s\n", l)
+		}
 	}
 	harmless := 0
 	for _, r := range setup.Remarks() {

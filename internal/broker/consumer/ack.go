@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
+	"strings"
 )
 
 // Transactions gives access to the transactions that one connection's commands may name. Package
@@ -181,7 +182,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	case message.PoisonAck:
 		cause := poisonCause(a)
 		how := rejected
-		how.Text = listenersException(cause)
+		how.Text = strings.TrimPrefix(listenersException(cause), "java.lang.Throwable: ")
 		c.window.Take(r, func(x *delivery) {
 			c.countReturn(how, x)
 			if d := c.settle(x); x.Ref == nil {

@@ -96,7 +96,10 @@ func (c *List) Run(ctx context.Context, s *command.Streams) error {
 	c.key = key
 	c.descending = descending
 	_, isKnown := countsElsewhere[c.Kind]
+	_, isSingular := countsElsewhere[c.Kind+"s"]
 	switch {
+	case isSingular:
+		return command.UsageError("list takes the plural; use hopwire list " + c.Kind + "s")
 	case !isKnown:
 		return command.UsageError("list takes queues, topics, durables, connections, consumers," +
 			" producers or jobs; use hopwire status to list the running brokers")

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
@@ -107,6 +109,7 @@ func (c *Send) message(ctx context.Context, s *command.Streams) (*client.Message
 	if c.Delay.Duration > 0 {
 		_ = m.SetProperty("AMQ_SCHEDULED_DELAY", c.Delay.Milliseconds()) // An int64 is always valid.
 	}
+	c.noteLikelyMistake(s.Err)
 	c.TTL.noteUnit(s.Err, "--ttl")
 	c.Delay.noteUnit(s.Err, "--delay")
 	for _, set := range setters {
@@ -116,6 +119,23 @@ func (c *Send) message(ctx context.Context, s *command.Streams) (*client.Message
 		return nil, command.UsageError("--reply sets JMSReplyTo itself; leave out one of them")
 	}
 	return m, nil
+}
+
+// noteLikelyMistake points out arguments that mean something else in other tools.
+func (c *Send) noteLikelyMistake(out io.Writer) {
+	if c.Body == nil {
+		return
+	}
+	if c.Dest == "queue" || c.Dest == "topic" {
+		terminal.Fprintf(out, "hopwire: this sends to the queue named %s; to send to a %[1]s NAME, use"+
+			" hopwire send %[1]s://NAME BODY\n", c.Dest)
+	}
+	if path, isNamed := strings.CutPrefix(*c.Body, "@"); isNamed {
+		if _, err := os.Stat(path); err == nil {
+			terminal.Fprintf(out, "hopwire: this sends the text %s; to send that file, use hopwire send"+
+				" %s < %s\n", *c.Body, advice.Argument(c.Dest), advice.Argument(path))
+		}
+	}
 }
 
 func (c *Send) body(ctx context.Context, s *command.Streams) ([]byte, error) {
