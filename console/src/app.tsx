@@ -149,7 +149,8 @@ function Sidebar() {
   const running = health && !outage.value && !overview.value?.status.waits;
   const counts = useQuery("attention", running ? { local: true, onlyCounts: true } : null, 10_000);
   const calm = health && isCalm(health) && !worstOf(counts.data);
-  const tone = outage.value ? "bad" : !health ? "plain" : calm ? "good" : "warn";
+  const isDown = outage.value || overview.value?.status.group?.problem === "no-majority";
+  const tone = isDown ? "bad" : !health ? "plain" : calm ? "good" : "warn";
   return (
     <header class={open ? "sidebar open" : "sidebar"}>
       <div class="brand">
@@ -168,7 +169,7 @@ function Sidebar() {
           <SectionLink key={section.label} section={section} />
         ))}
       </nav>
-      <footer>
+      <div class="foot">
         <span class="inline">
           {session.value?.login && <Name text={session.value.user} />}
           {session.value?.readOnly && <Badge>read-only</Badge>}
@@ -185,7 +186,7 @@ function Sidebar() {
           label={theme.value === "dark" ? "Use the light theme" : "Use the dark theme"}
           onClick={toggleTheme}
         />
-      </footer>
+      </div>
     </header>
   );
 }

@@ -69,7 +69,6 @@ step("a click on a stuck queue of another broker shows cause and fix", async (pa
   await openMap(page);
   const findings = page.getByLabel("Needs attention");
   await see(findings, "refunds on edge", /the consumers are on hub, but/);
-  await press(findings.getByRole("listitem").filter({ hasText: "refunds on edge" }), /consumers/);
   await see(findings, /To fix:/);
   await follow(findings, /^refunds on edge/);
   await page.getByRole("button", { name: /^edge, .*7 messages, 0 consumers, stuck/ }).waitFor();

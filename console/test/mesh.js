@@ -161,7 +161,9 @@ step("a broker that is gone is named in lists, searches and actions", async (pag
   await see(row(page, "mq6"), "no answer");
   await visit(page, "", { view: "map" });
   await see(page.getByLabel("Needs attention"), /mq6 has not answered for/);
+  await see(page.locator(".totals"), "5 of 6", /^at least/);
   await page.locator('.broker.bad[data-broker="mq6"]').waitFor();
+  assert.equal(await page.locator(".lane.down").count(), 0);
   assert.equal(await page.locator(".broker.bad").count(), 1);
 });
 

@@ -31,7 +31,7 @@ step(
 );
 
 step(
-  "a finding is one line, with its details on demand and a button for its fix",
+  "a finding shows its fix, with its details on demand and a button for the fix",
   async (page) => {
     await visit(page, "queue", { name: "queue://returns" });
     await press(page, "Pause");
@@ -39,9 +39,11 @@ step(
     await follow(page.getByLabel("Sections"), "Overview");
     const line = finding(page, /^returns.*paused/i);
     const box = await line.boundingBox();
-    assert.ok(box && box.height < 45, `the finding is ${box?.height} pixels high`);
-    await press(line, /paused/i);
+    assert.ok(box && box.height < 70, `the finding is ${box?.height} pixels high`);
     await see(line, "To fix:");
+    assert.equal(await line.getByText("PAUSED", { exact: true }).count(), 0);
+    await press(line, "Details");
+    await line.getByText("PAUSED", { exact: true }).waitFor();
     await line.locator(".mono", { hasText: /^hopwire resume/ }).waitFor();
 
     await press(line, "Resume");

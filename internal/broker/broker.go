@@ -329,6 +329,14 @@ func (b *Broker) Summary() (inspect.Status, inspect.Sums) { return b.inspector.S
 // Usage measures the limits; see inspect.Inspector.Usage.
 func (b *Broker) Usage() inspect.Usage { return b.inspector.Usage() }
 
+// TopicUses lists the topics that clients use; see inspect.Inspector.TopicUses.
+func (b *Broker) TopicUses() []inspect.TopicUse { return b.inspector.TopicUses() }
+
+// UseOfTopic describes one topic, which need not exist.
+func (b *Broker) UseOfTopic(name message.Destination) inspect.TopicUse {
+	return b.inspector.UseOfTopic(name)
+}
+
 // Gauges iterates over the figures of at most n destinations.
 func (b *Broker) Gauges() (all iter.Seq[inspect.Gauges], n int) {
 	return b.inspector.Gauges(), len(b.dests.All())

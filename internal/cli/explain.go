@@ -115,7 +115,7 @@ func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*
 		c.hasCause = true
 		shown := *cause
 		if len(brokers) > 1 {
-			shown.Fix = operate.SelectBrokers(cause.Fix, []string{cause.Broker})
+			shown.Fix, _ = operate.SelectBrokers(cause.Fix, cause.Commands, []string{cause.Broker})
 		}
 		explanation.PrintCause(out, &shown)
 	}

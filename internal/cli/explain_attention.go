@@ -87,6 +87,12 @@ func (c *explainCommand) printAttention(out io.Writer, all *operate.NetworkAtten
 	for _, m := range shown {
 		m.Broker = operate.SomeNames(m.Brokers)
 		explanation.PrintFinding(out, &m.Finding)
+		if m.Abridged {
+			m.Details = "hopwire explain on " + m.Broker + " names the users and the hosts"
+		}
+		if m.Details != "" {
+			terminal.Fprintf(out, "  Details: %s.\n", m.Details)
+		}
 	}
 	how := "hopwire explain --all"
 	if len(shown) == len(merged.Findings) {

@@ -29,8 +29,53 @@ type healthReport struct {
 	operate.Health
 	Attention *operate.Attention `json:"attention,omitempty"`
 
-	status *manage.Status
-	err    error // why Attention is nil
+	status    *manage.Status
+	err       error // why Attention is nil
+	lacksPeer bool  // the report leaves out an absent broker
+}
+
+// absentBrokers returns the merged finding of each broker that several of the others miss.
+func absentBrokers(all []*healthReport) []operate.MergedFinding {
+	var network operate.NetworkAttention
+	reporters := map[string]int{}
+	for _, h := range all {
+		network.Brokers = append(network.Brokers, h.Broker)
+		missed := map[string]bool{}
+		for i := 0; h.Attention != nil && i < len(h.Attention.Findings); i++ {
+			if f := h.Attention.Findings[i]; f.Absent != "" {
+				network.Add(f)
+				missed[f.Absent] = true
+			}
+		}
+		for name := range missed {
+			reporters[name]++
+		}
+	}
+	return slices.DeleteFunc(operate.MergeByCause(&network, false).Findings,
+		func(f operate.MergedFinding) bool { return f.Absent != f.Broker || reporters[f.Absent] < 2 })
+}
+
+// without returns the report as it would be without the bridges to some absent brokers.
+func (h *healthReport) without(absent []operate.MergedFinding) *healthReport {
+	if len(absent) == 0 || h.Attention == nil {
+		return h
+	}
+	rest := &healthReport{Attention: &operate.Attention{}, status: new(*h.status)}
+	isAbsent := func(name string) bool {
+		return slices.ContainsFunc(absent, func(f operate.MergedFinding) bool { return f.Absent == name })
+	}
+	for _, f := range h.Attention.Findings {
+		if isAbsent(f.Absent) {
+			rest.lacksPeer = true
+		} else {
+			rest.Attention.Add(f)
+		}
+	}
+	rest.Attention.Notices += h.Attention.Total() - len(h.Attention.Findings) // those not listed
+	rest.status.Bridges = slices.DeleteFunc(slices.Clone(h.status.Bridges),
+		func(b manage.Bridge) bool { return isAbsent(b.LastPeer) })
+	rest.Health = operate.HealthOf(rest.status)
+	return rest
 }
 
 // Run checks the selected brokers.
@@ -43,6 +88,7 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.JSON {
 		command.WriteJSON(s.Out, manage.List[*healthReport](all))
 	}
+	absent := absentBrokers(all)
 	failed := false
 	for _, h := range all {
 		// A slave also shows the findings of its master, but its own make it unhealthy.
@@ -52,7 +98,12 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 			err = errors.Join(err, h.err)
 		}
 		if !c.JSON {
-			h.print(s.Out, isCritical)
+			h.without(absent).print(s.Out, isCritical)
+		}
+	}
+	for i := range absent {
+		if f := &absent[i]; !c.JSON {
+			terminal.Fprintf(s.Out, "broker %s\n  To fix: %s.\n", f.Summary, f.Fix)
 		}
 	}
 	if failed && err == nil {
@@ -66,8 +117,10 @@ func (h *healthReport) print(out io.Writer, isCritical bool) {
 	switch {
 	case !h.Healthy:
 		state = "is not healthy"
-	case isCritical:
+	case isCritical && h.Attention.Critical > 0:
 		state = "is running, with " + plural.Of(h.Attention.Critical, "critical finding")
+	case h.lacksPeer:
+		state = "is running, but lacks a peer"
 	}
 	terminal.Fprintf(out, "broker %s%s %s\n", h.Broker,
 		command.TextIf(h.Member != "", " at "+h.Member), state)

@@ -54,6 +54,15 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	return parsed, parsed.Validate()
 }
 
+// CheckSyntax returns the parser's error for a command line, or nil. It runs no command.
+func CheckSyntax(args []string) error {
+	parser, err := newParser(&grammar{}, onlyCommand(args[0]))
+	if err == nil {
+		_, err = parse(parser, args)
+	}
+	return err
+}
+
 // runnerOf returns the command of a node of kong's model, or nil if it has no Run method.
 func runnerOf(node *kong.Node) runner {
 	r, _ := reflect.TypeAssert[runner](node.Target.Addr())

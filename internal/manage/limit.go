@@ -17,6 +17,10 @@ type Limit struct {
 	// Severity and Advice are those of its finding, if it needs attention.
 	Severity string  `json:"severity,omitempty"`
 	Advice   *Advice `json:"advice,omitempty"`
+	// FilledBy is the destination with the most messages, if messages are what uses the limit up.
+	FilledBy string `json:"filledBy,omitempty"`
+	// Commands are the command lines in the fix that must be given a broker in a network.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // The values of Limit.Unit.

@@ -406,6 +406,10 @@ type ExplanationRow struct {
 	Unknown  bool   `json:"unknown,omitempty"` // an older one may be in the store, unread
 	// Fix is the instruction in Remark, if it has one. It is more exact than Releases.
 	Fix string `json:"fix,omitempty"`
+	// Commands are the command lines in Releases that must be given a broker in a network.
+	Commands []string `json:"commands,omitempty"`
+	// Peer is the broker for which the messages wait, if they wait for a bridge.
+	Peer string `json:"peer,omitempty"`
 	// FlowControl means that the row counts sends which flow control blocks, not accepted messages.
 	FlowControl bool `json:"flowControl,omitempty"`
 	// Group is the message group of the first of the messages that a consumer holds.
@@ -451,6 +455,10 @@ type ExplanationOfWay struct {
 	LoginRefused bool `json:"loginRefused,omitempty"`
 	// RetiredPeer names a retired broker that the connector may be dialling in vain.
 	RetiredPeer string `json:"retiredPeer,omitempty"`
+	// Connector is the name of the network connector of a bridge that is down.
+	Connector string `json:"connector,omitempty"`
+	// Unused means that the bridge is down, and had no demand for the queue while it was up.
+	Unused bool `json:"unused,omitempty"`
 }
 
 // List is a slice that is [] rather than null in JSON when it is empty.

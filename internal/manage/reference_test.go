@@ -171,6 +171,8 @@ var statusKeys = map[string]map[string]string{
 		"limit":    "The limit, which is above 0.",
 		"user":     "The largest user.",
 		"userUsed": "Its part of 'used'.",
+		"filledBy": "The destination with the most messages, if messages are what uses the limit up.",
+		"commands": "The command lines in the fix that must be given a broker in a network.",
 		"fullInMs": "The time until the limit is reached, if the use has been growing steadily.",
 		"severity": "'notice', 'warning' or 'critical', if it needs attention.",
 		"advice":   "The cause and the fix of that finding.",

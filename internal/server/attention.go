@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
@@ -31,7 +32,8 @@ type detail struct {
 
 var (
 	forOperator = detail{destinations: operate.MaxFindings, log: true}
-	forPeers    = detail{destinations: operate.MaxSharedFindings}
+	// A peer gets only a few findings, but those count the others that wait for the same thing.
+	forPeers = detail{destinations: operate.MaxFindings}
 )
 
 // Attention implements operate.Network. Callers may share the result, and must not modify it.
@@ -80,30 +82,52 @@ func (mg *management) networkAttention(ctx context.Context,
 	all.Cut(operate.MaxFindings)
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), minLocateTime))
 	defer cancel()
-	mg.locateCauses(ctx, all.Findings)
+	l := &locator{mg: mg, began: time.Now(), found: map[string]*operate.Location{}}
+	l.refineCauses(ctx, all.Findings)
+	for _, topic := range operate.SuspectTopics(m) {
+		if c := l.locate(ctx, topic).Withheld; c != nil {
+			all.Add(operate.WithheldTopic(topic, c))
+		}
+	}
+	all.Cut(operate.MaxFindings)
 	all.ByCause = operate.MergeByCause(all, len(all.Brokers) > 1)
 	return all, nil
 }
 
-// locateCauses asks the network about the worst destinations that have no consumer, as hopwire
-// explain does. A finding that it does not get to keeps its broker's own description.
-func (mg *management) locateCauses(ctx context.Context, findings []operate.Finding) {
-	began := time.Now()
-	causes := map[string]*operate.Cause{}
+// locator asks the network about some destinations, as hopwire explain does, and about each once.
+type locator struct {
+	mg    *management
+	began time.Time
+	found map[string]*operate.Location
+}
+
+// locate returns an empty result if the survey fails, or if the limits allow no further one.
+func (l *locator) locate(ctx context.Context, destination string) *operate.Location {
+	hasTime := len(l.found) == 0 || time.Since(l.began) < locateTime
+	if _, asked := l.found[destination]; !asked && hasTime && len(l.found) < maxLocated {
+		l.found[destination], _ = l.mg.Locate(ctx, destination, "")
+	}
+	return cmp.Or(l.found[destination], &operate.Location{})
+}
+
+// refineCauses finds out why the worst destinations have no consumer. A finding that it does not
+// get to keeps its broker's own description.
+func (l *locator) refineCauses(ctx context.Context, findings []operate.Finding) {
 	for i := range findings {
 		f := &findings[i]
-		if !f.Unconsumed {
+		hidesUnconsumed := f.Backlog != nil && f.Backlog.Reason == string(message.NoConsumer)
+		if !f.Unconsumed && !hidesUnconsumed {
 			continue
 		}
-		cause, asked := causes[f.Subject]
-		if !asked && len(causes) < maxLocated && (len(causes) == 0 || time.Since(began) < locateTime) {
-			if l, err := mg.Locate(ctx, f.Subject, ""); err == nil {
-				cause = l.Cause
-			}
-			causes[f.Subject] = cause
-		}
-		if cause != nil && cause.Broker == f.Broker && !cause.Unseen {
+		switch cause := l.locate(ctx, f.Subject).Backlog; {
+		case cause == nil:
+		case cause.Broker == f.Broker && hidesUnconsumed:
+			f.Backlog = cause
+		case cause.Broker == f.Broker:
 			f.SetCause(cause)
+		case f.WaitsFor.For == "" && cause.WaitsFor.Broker != "":
+			// The same fault keeps the consumers from this broker.
+			f.WaitsFor = operate.Wait{For: operate.ForDestination, Broker: cause.Broker, Subject: f.Subject}
 		}
 	}
 }
@@ -117,10 +141,19 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	}
 	var orphans []bridge.Orphan
 	var peers []manage.KnownPeer
+	var newStores []operate.Finding
+	var oneWay []manage.ExplanationOfWay
 	found, err := askLoop(ctx, mg.b, func(done func(*inspect.Attention, error)) {
 		orphans = mg.b.bridgeManager.Orphans()
 		peers = mg.awayKnownPeers()
-		mg.b.core.Attention(wanted.destinations, func(a *inspect.Attention) { done(a, nil) })
+		newStores = mg.newStoreFindings()
+		mg.b.core.Attention(wanted.destinations, func(a *inspect.Attention) {
+			isReply := func(f inspect.Failing) bool { return f.Reason == message.TempGone }
+			if slices.ContainsFunc(a.Failing, isReply) {
+				oneWay = mg.explainOneWay(mg.b.core.Incoming())
+			}
+			done(a, nil)
+		})
 	})
 	if err != nil {
 		return nil, err
@@ -137,11 +170,12 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	}
 	ofState := operate.FindingsOf(&o.Status)
 	addAwayTimes(ofState, peers)
-	view := operate.FailureView{Broker: mg.b.config.Name, Details: wanted.log,
+	view := operate.FailureView{Broker: mg.b.config.Name, Details: wanted.log, OneWay: oneWay,
 		Reloads: mg.b.followsFile() || mg.b.identities.ldap != nil}
 	ofFailures := view.Findings(found.Failing, ofState)
 	out.Add(ofState...)
 	out.Add(mg.absentPeerFindings(peers)...)
+	out.Add(newStores...)
 	out.Add(mg.b.lapseFindings()...)
 	out.Add(mg.surroundingFindings(ofState, ofFailures)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
@@ -153,7 +187,7 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 // describeFinding runs on the loop.
 func (mg *management) describeFinding(f *inspect.Finding) operate.Finding {
 	var ways []manage.ExplanationOfWay
-	if f.IsUnconsumed() {
+	if f.IsUnconsumed() || (f.Backlog != nil && f.Backlog.IsUnconsumed()) {
 		ways = mg.faultyWays(f.Name)
 	}
 	clients := operate.FromClients("", mg.b.core.ConsumersOf(f.Name, maxLocatedConsumers))
@@ -166,7 +200,10 @@ func markOrphan(f *inspect.Finding, orphans []bridge.Orphan) {
 		if o := &orphans[i]; o.ClientID == f.Durable.ClientID && o.Name == f.Durable.Name {
 			f.Row.Reason = message.Orphaned
 			f.Row.Remark = o.Why
-			f.Row.Remedy = message.Orphaned.Releases()
+			command := "hopwire adopt-durable " + advice.Argument(o.ClientID) + " " +
+				advice.Argument(o.Name)
+			f.Row.Remedy = "run " + command + " to forward its messages"
+			f.Row.Commands = []string{command}
 		}
 	}
 }
@@ -196,6 +233,7 @@ func (mg *management) sharedAttention(ctx context.Context) (*operate.Attention, 
 			for i := range a.Findings {
 				f := &a.Findings[i]
 				f.Text = firstBytes(f.Text, maxSharedText)
+				f.Summary = firstBytes(f.Summary, maxSharedText)
 				f.Why = firstBytes(f.Why, maxSharedText)
 				f.Subscription = firstBytes(f.Subscription, maxSharedText)
 				f.Fix = firstBytes(f.Fix, maxSharedText)

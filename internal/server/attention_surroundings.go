@@ -38,7 +38,7 @@ func (mg *management) surroundingFindings(others ...[]operate.Finding) []operate
 		all = append(all, operate.Finding{Severity: manage.Warning, Part: "broker",
 			Reason: string(message.NotReloaded),
 			Text:   "the configuration file has been changed and no longer loads, so a restart will fail",
-			Fix:    "correct the file; hopwire check says where"})
+			Fix:    "correct the file; hopwire check FILE says where"})
 	}
 	for i := range all {
 		all[i].Broker = b.config.Name

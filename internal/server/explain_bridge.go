@@ -24,6 +24,9 @@ func (mg *management) explainBridges(name message.Destination,
 	out, toChange = mg.b.explainDiscovery(), map[string]networkConnector{}
 	last, lastAt := mg.b.core.LastBridge(name), 0
 	add := func(which string, r message.Reason, detail advice.Advice, st bridge.Status) {
+		if r == "" && name.IsTopic() && detail.Fix != "" {
+			r = message.TTLConsumer // It forwards the topic, but only to the nearer subscribers.
+		}
 		if r == "" {
 			return
 		}
@@ -34,7 +37,10 @@ func (mg *management) explainBridges(name message.Destination,
 		if r == message.BridgeDown && last != "" && st.LocalClientID == last {
 			lastAt = len(out)
 		}
-		out = append(out, mg.wayOf(which, r, detail, st))
+		way := mg.wayOf(which, r, detail, st)
+		// The demand of a bridge that has not been up since the start is unknown.
+		way.Unused = r == message.BridgeDown && name.IsQueue() && last == "" && st.LocalClientID != ""
+		out = append(out, way)
 	}
 	for _, c := range mg.b.visibleBridges() {
 		s := c.Status()
@@ -82,6 +88,7 @@ func (mg *management) wayOf(which string, r message.Reason, detail advice.Advice
 		x := manage.FromBridge(st, mg.b.loop.Mono())
 		w.State, w.Error, w.Attempt, w.NextTryMs = x.State, x.Error, x.Attempt, x.NextTryMs
 		w.SinceMs = x.SinceMs
+		w.Connector = st.Name
 		w.LoginRefused = x.LoginRefused
 		w.RetiredPeer = mg.retiredPeerOf(&st)
 	}

@@ -63,9 +63,10 @@ func (mg *management) addApplySteps(ways []manage.ExplanationOfWay,
 		case !isOwn || !isFixedInConnector(message.Reason(w.Reason)):
 		case n.addedByOperator:
 			w.Apply = "the connector is not in the file, so replace it on " + name +
-				" with hopwire connector remove and hopwire connector add"
+				" with hopwire connector remove NAME and hopwire connector add URI"
 		case mg.b.file != "" && now == nil:
-			w.Apply = "the file cannot be loaded as it is now, so correct it with the help of hopwire check"
+			w.Apply = "the file cannot be loaded as it is now, so correct it with the help of" +
+				" hopwire check FILE"
 		case mg.b.followsFile():
 			w.Apply = name + " applies the changed file within " + mg.b.config.CheckPeriod.String()
 		case now != nil && !slices.ContainsFunc(now.Networks, n.Same):

@@ -198,7 +198,7 @@ var fixesElsewhere = []fixCase{
 		"TestADrillDoesNotStopProduction"}},
 	{message.FrameSlow, "speed up the sender or its network, and send the message again", elsewhere{
 		"internal/netio/session/session_test.go", "TestAFrameThatWasTooSlowArrivesOverAFasterNetwork"}},
-	{message.Draining, "run hopwire drain until the old queue is empty", elsewhere{
+	{message.Draining, "run hopwire drain URL until the old queue is empty", elsewhere{
 		"test/interop/drain_test.go", "TestADrainLosesNothingToABridgeBack"}},
 	{message.Draining, "hopwire drain --release", elsewhere{
 		"test/interop/drain_test.go", "TestADrainThatIsGivenUpLetsItsMessagesCross"}},

@@ -117,9 +117,11 @@ func (mg *management) reportView(ctx context.Context) (survey.Report, error) {
 func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	var r survey.Report
 	var busiest []message.Destination
+	var topics []inspect.TopicUse
 	o, err := mg.overview(ctx, func(*inspect.Usage) {
 		all, _ := mg.b.core.Gauges()
 		r.Peers, busiest = mg.lostPeers(), busiestOf(all)
+		topics = mg.b.core.TopicUses()
 	})
 	if err != nil {
 		return survey.Report{}, err
@@ -132,7 +134,13 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	r.View = new(operate.ViewOf(s))
 	r.View.Report = &operate.MapReport{Version: s.Version, Connections: s.Connections,
 		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems),
-		Console: mg.b.consoleURL(), Deployment: s.Deployment, Machines: o.Machines}
+		Console: mg.b.consoleURL(), Deployment: s.Deployment, Machines: o.Machines,
+		Volatile: !s.Persistent}
+	for _, use := range topics {
+		if len(use.Name.Name) <= maxSharedText {
+			r.View.Report.Topics = append(r.View.Report.Topics, operate.FromTopicUse(use))
+		}
+	}
 	for i := range queues {
 		q := &queues[i]
 		r.View.Report.Busiest = append(r.View.Report.Busiest,
@@ -195,11 +203,15 @@ func (mg *management) reportLocation(ctx context.Context,
 	}
 	d := &x.Destination
 	l := &survey.Location{Absent: !found, Whereabouts: operate.Whereabouts{Size: d.Size,
-		Producers: d.Producers, ConsumerCount: d.Consumers, Explanation: x}}
+		Producers: d.Producers, ConsumerCount: d.Consumers, Explanation: x,
+		NoAdvisories: !mg.b.config.AdvisorySupport}}
 	return readLoop(ctx, mg.b, func() survey.Report {
 		l.Consumers = operate.FromClients("", mg.b.core.ConsumersOf(name, maxLocatedConsumers)).Consumers
 		for i := range l.Consumers {
 			l.Consumers[i].Selector = cutSelector(l.Consumers[i].Selector)
+		}
+		if name.Kind == message.Topic {
+			l.Topic = new(operate.FromTopicUse(mg.b.core.UseOfTopic(name)))
 		}
 		l.ConsumerCount, l.Others = max(l.ConsumerCount, len(l.Consumers)), mg.consumersOfOthers(name)
 		return survey.Report{Location: l, Peers: mg.missingPeers()}

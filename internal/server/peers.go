@@ -115,6 +115,25 @@ func (mg *management) awayKnownPeers() []manage.KnownPeer {
 		func(p manage.KnownPeer) bool { return p.State != string(network.PeerAway) })
 }
 
+// newStoreTime is how long a peer's return with another store is a finding.
+const newStoreTime = 6 * time.Hour
+
+// newStoreFindings has a finding for each linked peer that has lately lost its store. It runs on
+// the loop.
+func (mg *management) newStoreFindings() (all []operate.Finding) {
+	peers := mg.b.core.KnownPeers()
+	for _, p := range peers {
+		isRecent := time.UnixMilli(mg.b.loop.Wall()).Sub(p.EmptiedAt) < newStoreTime
+		isSuccessor := func(other network.KnownPeer) bool {
+			return other.Name == p.Name && other.State == network.PeerLinked
+		}
+		if isRecent && slices.ContainsFunc(peers, isSuccessor) {
+			all = append(all, operate.NewStore(mg.b.config.Name, p.Name, string(p.ID), mg.b.core.Roaming()))
+		}
+	}
+	return all
+}
+
 // addAwayTimes adds to the findings about bridges how long their peers have been away.
 func addAwayTimes(findings []operate.Finding, away []manage.KnownPeer) {
 	awayMs := map[string]int64{}

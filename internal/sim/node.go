@@ -94,6 +94,7 @@ type process struct {
 	bridges    *bridge.Manager
 	connectors []*bridge.Connector
 	ends       []*end
+	observer   *Observer // may be nil
 
 	stopped        bool          // it has stopped cleanly
 	withdrawnUntil time.Duration // see Node.Withdraw
@@ -279,6 +280,7 @@ func (n *Node) startCore(master *group.Master) {
 		panic(err)
 	}
 	options.Observe = p.observe
+	options.OnSurvey = p.onSurvey
 	options.Authenticator = n
 	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return p.bridges.EndOthers(from, links)
@@ -295,9 +297,12 @@ func (n *Node) startCore(master *group.Master) {
 	}
 	p.bridges = bridge.NewManager(bridge.Config{Local: local(p.core), Env: clock, Dialer: p,
 		Observe: p.observeBridge, Selectors: parseSelector, Guarded: p.core.HasAuthorizer(),
-		Roaming: p.core.Roaming()})
+		Roaming: p.core.Roaming(), OnSurvey: p.onSurvey})
 	for _, o := range n.connectors {
 		p.connector(o)
+	}
+	if n.w.attach != nil {
+		p.observer = n.w.attach(n)
 	}
 	for _, peer := range p.core.InDoubtPeers() {
 		n.doubted = n.w.now
@@ -435,6 +440,9 @@ func (p *process) down(done func()) {
 func (p *process) observe(e event.Event) {
 	w := p.node.w
 	w.ledger.observe(e)
+	if p.observer != nil {
+		p.observer.Core(e)
+	}
 	if e.Kind == event.ConnectionOpened {
 		w.ledger.noteLogin(p.node, e)
 	}
@@ -450,6 +458,9 @@ func (p *process) observe(e event.Event) {
 func (n *Node) HadDoubtSince(t time.Duration) bool { return n.doubted > 0 && n.doubted >= t }
 
 func (p *process) observeBridge(e bridge.Event) {
+	if p.observer != nil {
+		p.observer.Bridge(e)
+	}
 	if e.Kind == bridgesession.InDoubtResolved || e.Kind == bridgesession.InDoubtReleased {
 		p.node.doubted = p.node.w.now
 	}

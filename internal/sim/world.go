@@ -52,6 +52,7 @@ type World struct {
 	// txManager is nil unless transactions are XA branches.
 	txManager *txManager
 	tap       func(from, to string, cmd any)
+	attach    func(*Node) *Observer // see Observe; may be nil
 	ledger    *Ledger
 	clockLead time.Duration
 	hadCut    bool

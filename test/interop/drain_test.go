@@ -105,7 +105,7 @@ func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 	if k.Real() {
 		explain := []string{"explain", "Q", "--data-dir", fresh.Dir()}
 		tells(t, explain, "Cause:", "(DRAINING)")
-		tells(t, explain, "To fix: run hopwire drain until the old queue is empty", "--release")
+		tells(t, explain, "To fix: run hopwire drain URL until the old queue is empty", "--release")
 	}
 	return old, fresh
 }

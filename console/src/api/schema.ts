@@ -770,13 +770,17 @@ export interface ByCause {
 
 export interface Cause {
   broker: string;
+  commands?: string[];
   count: number;
   details?: string;
   fix: string;
+  plain?: string;
   reason: string;
   summary: string;
   text: string;
   unseen?: boolean;
+  waitsFor?: Wait;
+  withheld?: boolean;
 }
 
 export interface Certificate {
@@ -1045,6 +1049,7 @@ export interface ExplanationOfWay {
   apply?: string;
   attempt?: number;
   bridge: string;
+  connector?: string;
   error?: string;
   loginRefused?: boolean;
   nextTryMs?: number;
@@ -1054,16 +1059,19 @@ export interface ExplanationOfWay {
   sinceMs?: number;
   state?: string;
   text?: string;
+  unused?: boolean;
 }
 
 export interface ExplanationRow {
   address?: string;
+  commands?: string[];
   count: number;
   example: string;
   fix?: string;
   flowControl?: boolean;
   group?: string;
   member?: string;
+  peer?: string;
   protocol?: string;
   rates?: Rates;
   reason: string;
@@ -1082,21 +1090,32 @@ export interface Field {
 }
 
 export interface Finding {
+  abridged?: boolean;
   absent?: string;
   awayMs?: number;
+  backlog?: Cause;
   broker: string;
+  commands?: string[];
   count: number;
   covers?: number;
+  deniesConsumer?: boolean;
   fix: string;
   limit?: string;
+  loginRefused?: boolean;
+  member?: string;
+  omitted?: number;
+  omittedCount?: number;
   part: string;
   reason?: string;
   severity: string;
   subject?: string;
   subscription?: string;
+  summary?: string;
   text: string;
   unconsumed?: boolean;
+  waitsFor?: Wait;
   why?: string;
+  withheld?: boolean;
 }
 
 export interface Flow {
@@ -1206,6 +1225,8 @@ export interface KnownPeer {
 
 export interface Limit {
   advice?: Advice;
+  commands?: string[];
+  filledBy?: string;
   fullInMs?: number;
   limit: number;
   name: string;
@@ -1294,8 +1315,10 @@ export interface MapReport {
   machines?: Machine[];
   paused?: PausedQueues;
   problems: Problem[];
+  topics?: TopicUse[];
   totals: Totals;
   version: string;
+  volatile?: boolean;
 }
 
 export interface Match {
@@ -1345,22 +1368,34 @@ export interface MemberLink {
 }
 
 export interface MergedFinding {
+  abridged?: boolean;
   absent?: string;
   awayMs?: number;
+  backlog?: Cause;
   broker: string;
   brokers: string[];
+  commands?: string[];
   count: number;
   covers?: number;
+  deniesConsumer?: boolean;
+  details?: string;
   fix: string;
   limit?: string;
+  loginRefused?: boolean;
+  member?: string;
+  omitted?: number;
+  omittedCount?: number;
   part: string;
   reason?: string;
   severity: string;
   subject?: string;
   subscription?: string;
+  summary?: string;
   text: string;
   unconsumed?: boolean;
+  waitsFor?: Wait;
   why?: string;
+  withheld?: boolean;
 }
 
 export interface Message {
@@ -1753,6 +1788,15 @@ export interface Summary {
   sum: number;
 }
 
+export interface TopicUse {
+  hasSubscriber?: boolean;
+  idleMs?: number;
+  name: string;
+  perSecond?: number;
+  published?: number;
+  received?: number;
+}
+
 export interface Totals {
   deadLetters: number;
   dequeued: number;
@@ -1849,12 +1893,20 @@ export interface UserSource {
   users: number;
 }
 
+export interface Wait {
+  broker?: string;
+  for: string;
+  subject?: string;
+}
+
 export interface Whereabouts {
   broker: string;
   consumerCount: number;
   consumers: Consumer[];
   explanation?: Explanation;
+  noAdvisories?: boolean;
   producers: number;
   size: number;
   sizeUnknown?: boolean;
+  topic?: TopicUse;
 }

@@ -42,7 +42,7 @@ export function Section({ title, rows }: { title: string; rows: ComponentChildre
   if (rows.length === 0) return null;
   return (
     <section class="section" aria-label={title}>
-      <h3>{title}</h3>
+      <h2>{title}</h2>
       {rows.slice(0, shown)}
       {rows.length > shown && (
         <Button kind="quiet" onClick={() => setShown(shown + moreRows)}>

@@ -84,24 +84,29 @@ export function Scene({ graph, places, camera, frame, selection, tabStop }: Prop
     .map((broker) => ({ broker, at: position(broker.name) }))
     .filter(({ broker, at }) => broker.name === tabStop || within(frame, at, box.width));
   const inRing = isRing(graph);
-  const drawn = inRing ? busyLinks(graph.links) : graph.links;
+  const absent = new Set(graph.brokers.flatMap((broker) => (broker.absent ? [broker.name] : [])));
+  const leadsToAbsent = ({ a, b }: { a: string; b: string }) => absent.has(a) || absent.has(b);
+  // The card of an absent broker says once what all its links would say.
+  const drawn = inRing ? busyLinks(graph.links).filter((x) => !leadsToAbsent(x)) : graph.links;
   const most = inRing ? maxDetailedInRing : maxDetailed;
   const links = drawn.map((link) => ({ link, a: position(link.a), b: position(link.b) }));
   const detailed = pickDetailed(links, selection, most);
-  const thin = links
-    .filter(({ a, b }) => links.length > most && within(frame, a) && within(frame, b))
-    .map(({ a, b }) => `M${a.x | 0} ${a.y | 0}L${b.x | 0} ${b.y | 0}`);
+  const thin = links.filter(
+    ({ a, b }) => links.length > most && within(frame, a) && within(frame, b),
+  );
+  const thinPath = (isFlowing: boolean) =>
+    thin
+      .filter(({ link }) => link.lanes.some(({ state }) => state === "flowing") === isFlowing)
+      .map(({ a, b }) => `M${a.x | 0} ${a.y | 0}L${b.x | 0} ${b.y | 0}`)
+      .join("");
+  const thinClass = thin.length > 200 ? "thin many" : "thin";
 
   const crowded = brokers.length > maxNamed;
   const labelScale = Math.min(Math.max(camera.scale, 0.85), 1.3);
   const covered = brokers.map(({ at }) =>
     scale ? { ...at, ...box } : { x: at.x, y: at.y + 8, width: 70, height: box.height + 16 },
   );
-  const absent = new Set(graph.brokers.flatMap((broker) => (broker.absent ? [broker.name] : [])));
-  const leadsToAbsent = ({ a, b }: { a: string; b: string }) => absent.has(a) || absent.has(b);
-  // The card of an absent broker says once what all its links would say.
-  const labelled = inRing ? detailed.filter(({ link }) => !leadsToAbsent(link)) : detailed;
-  const labels = crowded ? [] : placeLabels(labelled, covered, labelScale, frame);
+  const labels = crowded ? [] : placeLabels(detailed, covered, labelScale, frame);
 
   const located = selection.location?.brokers;
   const whereabouts = new Map(located?.map((here) => [here.broker, here]));
@@ -122,7 +127,8 @@ export function Scene({ graph, places, camera, frame, selection, tabStop }: Prop
 
   return (
     <>
-      <path class={thin.length > 200 ? "thin many" : "thin"} d={thin.join("")} />
+      <path class={thinClass} d={thinPath(false)} />
+      <path class={`${thinClass} flowing`} d={thinPath(true)} />
       {detailed.map((placed) => (
         <LinkLines
           key={placed.link.key}

@@ -8,9 +8,10 @@ import type { History, MapBroker, Sample } from "../api/schema";
 import { compact, rate } from "../format";
 import { loading, Name } from "../ui/basics";
 import { Chart, type Series } from "../ui/chart";
+import { chosenRangeMs, Incidents, RangeChoice } from "../ui/history";
 import { remote } from "../view";
 
-const query = { rangeMs: 30 * 60_000, maxSamples: 180 };
+const maxSamples = 180;
 const everyMs = 5000;
 
 /** sampleAt returns the sample whose step is nearest to a time, unless the history has a gap there. */
@@ -20,7 +21,12 @@ const sampleAt = ({ samples, stepMs }: History, timeMs: number) =>
 
 /** sumOf adds up histories at the times of the longest one. */
 function sumOf(all: History[]): History | undefined {
-  const longest = all.toSorted((x, y) => x.fromMs - y.fromMs)[0];
+  // The history of a broker that has stopped answering ends early.
+  const end = (history: History) => history.samples.at(-1)?.timeMs ?? 0;
+  const latest = Math.max(...all.map(end));
+  const [longest] = all
+    .filter((history) => latest - end(history) <= 2 * history.stepMs + everyMs)
+    .toSorted((x, y) => x.fromMs - y.fromMs);
   if (!longest) return undefined;
   const samples = longest.samples.map((sample): Sample => {
     const parts = all.flatMap((history) => sampleAt(history, sample.timeMs) ?? []);
@@ -39,11 +45,14 @@ function sumOf(all: History[]): History | undefined {
   return { ...longest, samples, incidents: [] };
 }
 
-/** useHistories asks each broker for its history. The result lacks those that do not answer. */
-function useHistories(brokers: MapBroker[]): Map<string, History> | undefined {
-  const [histories, setHistories] = useState<Map<string, History>>();
+export type Histories = Map<string, History>;
+
+/** useHistories asks each broker for its history, and keeps the last one of a broker that fails. */
+export function useHistories(brokers: MapBroker[]): Histories | undefined {
+  const [histories, setHistories] = useState<Histories>();
+  const rangeMs = chosenRangeMs();
   const names = JSON.stringify(brokers.flatMap(({ name, asked }) => (asked ? [name] : [])));
-  const active = visible.value;
+  const active = visible.value && brokers.length > 0;
   useEffect(() => {
     if (!active) return undefined;
     const stopped = new AbortController();
@@ -53,11 +62,12 @@ function useHistories(brokers: MapBroker[]): Map<string, History> | undefined {
       const answers = await Promise.allSettled(
         asked.map(async (name): Promise<[string, History]> => [
           name,
-          await get("history", query, stopped.signal, remote(name)),
+          await get("history", { rangeMs, maxSamples }, stopped.signal, remote(name)),
         ]),
       );
       if (stopped.signal.aborted) return;
-      setHistories(new Map(answers.flatMap((x) => (x.status === "fulfilled" ? [x.value] : []))));
+      const fresh = answers.flatMap((x) => (x.status === "fulfilled" ? [x.value] : []));
+      setHistories((old) => new Map([...(old ?? []), ...fresh]));
       timer = window.setTimeout(poll, everyMs);
     }
     void poll();
@@ -65,7 +75,7 @@ function useHistories(brokers: MapBroker[]): Map<string, History> | undefined {
       stopped.abort();
       clearTimeout(timer);
     };
-  }, [names, active]);
+  }, [names, rangeMs, active]);
   return histories;
 }
 
@@ -80,24 +90,36 @@ const rates: Series[] = [
 ];
 const units = { number: { format: compact }, rate: { format: rate } };
 
-export function ClusterHistory({ brokers }: { brokers: MapBroker[] }) {
-  const histories = useHistories(brokers);
+export function ClusterHistory(props: { brokers: MapBroker[]; histories?: Histories }) {
+  const { brokers, histories } = props;
   if (!histories) return loading;
   const sum = sumOf([...histories.values()]);
-  const missing = brokers.flatMap(({ name }) => (histories.has(name) ? [] : [name]));
+  const missing = brokers.flatMap(({ name, asked }) =>
+    asked && histories.has(name) ? [] : [name],
+  );
+  const incidents = [...histories]
+    .flatMap(([broker, history]) => history.incidents.map((x) => ({ ...x, broker })))
+    .toSorted((x, y) => x.timeMs - y.timeMs);
   return (
     <>
+      <header class="history-header">
+        <div>
+          <h2>History</h2>
+          {missing.length > 0 && (
+            <small class="muted">
+              <Name text={`The totals lack the current figures of ${listOfNames(missing)}.`} />
+            </small>
+          )}
+        </div>
+        <RangeChoice />
+      </header>
       {sum && (
         <div class="charts">
           <Chart title="Total backlog" history={sum} unit={units.number} series={backlog} />
           <Chart title="Total rates" history={sum} unit={units.rate} series={rates} />
         </div>
       )}
-      {missing.length > 0 && (
-        <p class="muted">
-          <Name text={`The charts lack ${listOfNames(missing)}.`} />
-        </p>
-      )}
+      <Incidents incidents={incidents} />
     </>
   );
 }

@@ -2,16 +2,20 @@
 
 import { brokerName, hasPeers, overview } from "../api/live";
 import { everySurvey, useQuery } from "../api/query";
-import type { Machine, MachineLoad, Map as NetworkMap } from "../api/schema";
-import { bytes, dateTime, plural, sentence } from "../format";
+import type { Machine, MachineLoad, MapReport, Map as NetworkMap, Sample } from "../api/schema";
+import { bytes, clock, compact, count, dateTime, plural, rate, sentence } from "../format";
 import { Badge, Card, Name, none } from "../ui/basics";
 import { type Column, Pager, pageOf, pageSize, paging, Table } from "../ui/table";
+import type { Histories } from "./cluster";
 
 interface Row extends Machine {
   broker: string;
   /** missing says why the row has no load. */
   missing?: string;
   isSilent?: boolean;
+  /** report and latest are those of the broker, on the machine that serves its clients. */
+  report?: MapReport;
+  latest?: Sample;
 }
 
 function rowOf(broker: string, machine: Machine): Row {
@@ -22,15 +26,29 @@ function rowOf(broker: string, machine: Machine): Row {
 }
 
 /** rowsOf leaves out ActiveMQ, which shares nothing about its machine over a bridge. */
-function rowsOf({ brokers, unanswered }: NetworkMap): Row[] {
+function rowsOf({ brokers, unanswered }: NetworkMap, histories?: Histories): Row[] {
+  const latestOf = (name: string) => histories?.get(name)?.samples.at(-1);
   const reported = brokers.flatMap(({ name, report }): Row[] => {
     if (!report) return [];
-    if (report.machines) return report.machines.map((machine) => rowOf(name, machine));
+    const figures = { report, latest: latestOf(name) };
+    if (report.machines) {
+      return report.machines.map((machine) => ({
+        ...rowOf(name, machine),
+        ...((machine.role ?? "master") === "master" && figures),
+      }));
+    }
     const missing = "its version reports no load, or the bridge's permissions hide it";
-    return [{ broker: name, version: report.version, deployment: report.deployment, missing }];
+    const { version, deployment } = report;
+    return [{ broker: name, version, deployment, missing, ...figures }];
   });
-  const silent = unanswered.map(({ broker, why }) => ({ broker, missing: why, isSilent: true }));
-  return [...silent, ...reported];
+  const silent = unanswered.map(({ broker, why }) => ({
+    broker,
+    missing: why,
+    isSilent: true,
+    latest: latestOf(broker),
+  }));
+  const byName = (x: Row, y: Row) => x.broker.localeCompare(y.broker, "en", { numeric: true });
+  return [...silent.toSorted(byName), ...reported.toSorted(byName)];
 }
 
 /** From this share on, a bar has the colour of a warning. */
@@ -102,8 +120,45 @@ function Identity({ broker, member, role, load, missing, isSilent }: Row) {
   );
 }
 
-const columns: Column<Row>[] = [
-  { label: "Machine", kind: "main", cell: (row) => <Identity {...row} /> },
+const identity: Column<Row> = {
+  label: "Machine",
+  kind: "main",
+  cell: (row) => <Identity {...row} />,
+};
+
+function Backlog({ report, latest }: Row) {
+  if (report) return <>{compact(latest?.messages ?? report.counts.messages)}</>;
+  if (!latest) return none;
+  return (
+    <>
+      {compact(latest.messages)}
+      <small>at {clock(latest.timeMs)}</small>
+    </>
+  );
+}
+
+const trafficColumns: Column<Row>[] = [
+  { label: "Messages", kind: "number", cell: (row) => <Backlog {...row} /> },
+  {
+    label: "Connections",
+    kind: "number",
+    minor: true,
+    cell: ({ report }) => (report ? count(report.connections) : none),
+  },
+];
+
+const rateColumn = (label: string, of: (sample: Sample) => number): Column<Row> => ({
+  label,
+  kind: "number",
+  minor: true,
+  cell: ({ report, latest }) => (report && latest ? rate(of(latest)) : none),
+});
+const rateColumns = [
+  rateColumn("In", (x) => x.inPerSecond),
+  rateColumn("Out", (x) => x.outPerSecond),
+];
+
+const loadColumns: Column<Row>[] = [
   { label: "CPU", kind: "gauge", cell: ({ load }) => load && <Cpu {...load} /> },
   { label: "Memory", kind: "gauge", cell: ({ load }) => load && <Memory {...load} /> },
   { label: "Disk", kind: "gauge", cell: ({ load }) => load && <Disk {...load} /> },
@@ -140,7 +195,13 @@ const deploymentColumn = (all: Row[]): Column<Row> => ({
 function MachineTable({ rows }: { rows: Row[] }) {
   const page = pageOf(rows, "machines");
   const isDeployed = rows.some(({ deployment }) => deployment);
-  const shown = isDeployed ? [...columns, deploymentColumn(rows)] : columns;
+  const shown = [
+    identity,
+    ...(rows.some(({ report }) => report) ? trafficColumns : []),
+    ...(rows.some(({ latest }) => latest) ? rateColumns : []),
+    ...loadColumns,
+    ...(isDeployed ? [deploymentColumn(rows)] : []),
+  ];
   return (
     <Card title={rows.length > 1 ? "Machines" : "Machine"}>
       <Table rows={page.items} columns={shown} rowKey={(row) => `${row.broker} ${row.member}`} />
@@ -154,7 +215,9 @@ function MachineTable({ rows }: { rows: Row[] }) {
   );
 }
 
-export const NetworkMachines = ({ of }: { of: NetworkMap }) => <MachineTable rows={rowsOf(of)} />;
+export const NetworkMachines = ({ of, histories }: { of: NetworkMap; histories?: Histories }) => (
+  <MachineTable rows={rowsOf(of, histories)} />
+);
 
 /** An overview lists the machines of a network up to this size. The map's page has them all. */
 const mostInOverview = 12;

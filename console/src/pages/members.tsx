@@ -126,10 +126,14 @@ export function SlavePage({ of: { status, health }, group }: { of: Overview; gro
   // The refusal says why the master cannot be asked.
   const hasMaster = !!group.master && group.master !== group.address;
   const { error } = useQuery("attention", hasMaster ? { local: true, onlyCounts: true } : null);
+  const isOutage = group.problem === "no-majority";
+  const about = isOutage
+    ? "The group has no majority, so no member serves clients."
+    : "Only the master shows queues and clients.";
   return (
     <>
-      <PageHeader title={status.broker} about="Only the master shows queues and clients." />
-      <Notice tone={health.healthy && !error ? "plain" : "warn"}>
+      <PageHeader title={status.broker} about={about} />
+      <Notice tone={isOutage ? "bad" : health.healthy && !error ? "plain" : "warn"}>
         <Name text={sentence((hasMaster && error?.message) || status.waits || "")} />
       </Notice>
       <Members group={group} />

@@ -12,7 +12,7 @@ import { NetworkMap } from "../map/map";
 import { go, href, param } from "../route";
 import { loading, Name, PageHeader, Stat } from "../ui/basics";
 import { Choice } from "../ui/table";
-import { ClusterHistory } from "./cluster";
+import { ClusterHistory, useHistories } from "./cluster";
 import { NetworkMachines } from "./machines";
 
 const sum = (numbers: number[]) => numbers.reduce((total, n) => total + n, 0);
@@ -22,11 +22,17 @@ function Totals({ graph }: { graph: Graph }) {
   const up = bridges.filter(isUp).length;
   const lanes = graph.links.flatMap((link) => link.lanes);
   const messages = sum(graph.brokers.map(({ report }) => report?.counts.messages ?? 0));
+  const known = graph.brokers.filter((b) => b.kind !== "unknown");
+  const present = known.filter((b) => !b.absent).length;
+  const isPartial = graph.brokers.some(({ report }) => !report);
   return (
     <dl class="totals">
       <Stat
         label="Brokers"
-        value={count(graph.brokers.filter((b) => b.kind !== "unknown").length)}
+        value={
+          present < known.length ? `${count(present)} of ${count(known.length)}` : count(present)
+        }
+        tone={present < known.length ? "bad" : undefined}
       />
       <Stat
         label="Bridges up"
@@ -34,7 +40,7 @@ function Totals({ graph }: { graph: Graph }) {
         tone={up < bridges.length ? "warn" : undefined}
       />
       <Stat label="Forwarded" value={rate(sum(lanes.map((lane) => lane.flow.perSecond)))} />
-      <Stat label="In queues" value={compact(messages)} />
+      <Stat label="In queues" value={`${isPartial ? "at least " : ""}${compact(messages)}`} />
     </dl>
   );
 }
@@ -122,6 +128,7 @@ export function NetworkPage() {
   const hasSelection = ["queue", "broker", "link", "search"].some(param);
   const view = param("view") || (isCluster && !hasSelection ? "overview" : "map");
   const choice = <Choice label="View" name="view" options={views} initial={view} />;
+  const histories = useHistories(view === "overview" ? (graph?.brokers ?? []) : []);
   return (
     <div class="network">
       <PageHeader title="Network" beside={choice}>
@@ -129,8 +136,10 @@ export function NetworkPage() {
       </PageHeader>
       {!current && loading}
       {graph && view === "overview" && <Findings asCard />}
-      {graph && view === "overview" && <ClusterHistory brokers={graph.brokers} />}
-      {current && view !== "map" && <NetworkMachines of={current} />}
+      {current && view !== "map" && <NetworkMachines of={current} histories={histories} />}
+      {graph && view === "overview" && (
+        <ClusterHistory brokers={graph.brokers} histories={histories} />
+      )}
       {graph && view === "map" && <Workspace graph={graph} />}
     </div>
   );

@@ -1,4 +1,4 @@
-// A list of findings. Each is one line, with its details on demand and a button for its fix.
+// A list of findings. Each says what is wrong and how to fix it, and has its details on demand.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -6,11 +6,13 @@ import { ConnectorSwitch } from "../actions/connectors";
 import { setPaused } from "../actions/destinations";
 import { askToApply } from "../actions/messages";
 import { brokerName, overview } from "../api/live";
+import { useQuery } from "../api/query";
 import type { Attention, Finding } from "../api/schema";
 import { count, isDeadLetterQueue, plural, sentence, shortName } from "../format";
 import { destinationHref, href } from "../route";
 import { Action, Button, Name, Notice } from "./basics";
 import { toneOf } from "./findings";
+import { ReasonCode } from "./reasons";
 
 /** argument matches what follows a command's name, as far as it cannot be prose. */
 const argument = String.raw` (?:(?:-b|--broker) [^\s,;]+|--?[a-z][^\s,;]*|[A-Z]{2,}\b|'[^']*'|"[^"]*"|[^\s,;]*[\w>*][:/.=]+[\w>*][^\s,;]*)`;
@@ -85,7 +87,7 @@ interface ListProps {
 }
 
 /** Listed is a broker's own finding, or one that stands for the same cause on several brokers. */
-type Listed = Finding & { brokers?: string[] };
+type Listed = Finding & { brokers?: string[]; details?: string };
 
 const isOfSeveral = ({ brokers = [] }: Listed) => brokers.length > 1;
 
@@ -95,9 +97,11 @@ function Place({ of: finding, onMap }: ListProps & { of: Listed }) {
   const what = part === "destination" && subject ? shortName(subject) : `${part} ${subject}`.trim();
   if (onMap) {
     const where = isOfSeveral(finding) ? plural(brokers.length, "broker") : broker;
+    // A finding about a peer's store is reported by the other brokers.
+    const atFault = part === "broker" ? subject || absent : undefined;
     return (
-      <a href={href("", queue ? { queue } : { broker })}>
-        <Name text={absent === broker ? broker : `${what} on ${where}`} />
+      <a href={href("", queue ? { queue } : { broker: atFault ?? broker })}>
+        <Name text={atFault ?? `${what} on ${where}`} />
       </a>
     );
   }
@@ -105,9 +109,25 @@ function Place({ of: finding, onMap }: ListProps & { of: Listed }) {
   return queue ? <a href={destinationHref(queue)}>{name}</a> : <strong>{name}</strong>;
 }
 
+/**
+ * useFullText returns a finding's text with the users and hosts that its broker keeps from its
+ * peers. It asks that broker with the operator's login, and returns undefined until it has them.
+ */
+function useFullText({ abridged, broker, part, subject, reason }: Finding): string | undefined {
+  const own = useQuery("attention", abridged ? { local: true } : null, 5000, broker).data;
+  const alike = own?.findings.filter(
+    (x) => x.part === part && x.reason === reason && (!subject || x.subject === subject),
+  );
+  return abridged && alike?.length ? alike.map(({ text }) => text).join("; ") : undefined;
+}
+
 function Line({ of: finding, onMap }: ListProps & { of: Listed }) {
   const [open, setOpen] = useState(false);
-  const { broker, severity, text, limit } = finding;
+  const { broker, severity, limit, reason, abridged } = finding;
+  const fullText = useFullText(finding);
+  const text = fullText ?? finding.text;
+  const summary = finding.summary || text;
+  const details = finding.details || (summary === text ? "" : text);
   // A button would change only this broker.
   const isOwn = broker === brokerName.value && !isOfSeveral(finding);
   const isDead = isOwn && !limit && isDeadLetterQueue(destinationOf(finding));
@@ -117,19 +137,38 @@ function Line({ of: finding, onMap }: ListProps & { of: Listed }) {
     <li class={`finding ${toneOf(severity)}`}>
       <i class="light" role="img" aria-label={severity} />
       <Place of={finding} onMap={onMap} />
-      <button type="button" class="gist" aria-expanded={open} onClick={() => setOpen(!open)}>
-        <span>
-          <Prose text={sentence(text)} />
-        </span>
-      </button>
+      <p class="gist">
+        <Prose text={sentence(summary)} />
+        {abridged && !fullText && (
+          <span class="muted">
+            {" "}
+            <Name text={`The console of ${broker} has the details.`} />
+          </span>
+        )}
+      </p>
       {isOwn && <Fix of={finding} />}
-      {open && fix && (
-        <div class="cause">
+      {(details || reason) && (
+        <button
+          type="button"
+          class="button quiet"
+          aria-expanded={open}
+          onClick={() => setOpen(!open)}
+        >
+          Details
+        </button>
+      )}
+      <div class="cause">
+        {fix && (
           <p class="fix">
             <b>To fix:</b> <Prose text={fix} />
           </p>
-        </div>
-      )}
+        )}
+        {open && (
+          <p class="muted">
+            {details && <Prose text={sentence(details)} />} {reason && <ReasonCode code={reason} />}
+          </p>
+        )}
+      </div>
     </li>
   );
 }
@@ -162,7 +201,7 @@ export function FindingList({ of, onMap, asCard = !onMap }: FindingListProps) {
   const title = critical + warnings > 0 ? "Needs attention" : "Notices";
   return (
     <section class={asCard ? "card findings" : "section findings"} aria-label="Needs attention">
-      <h3>{title}</h3>
+      <h2>{title}</h2>
       <ul>
         {shown.map((finding, i) => (
           <Line key={keys[i]} of={finding} onMap={onMap} />

@@ -2,10 +2,10 @@
 
 import { useState } from "preact/hooks";
 import { useQuery } from "../api/query";
-import type { History, Peak, Sample, Usage } from "../api/schema";
+import type { History, Incident, Peak, Sample, Usage } from "../api/schema";
 import { clock, compact, count, dateTime, duration, isTopic, rate } from "../format";
 import { param } from "../route";
-import { Button, Card, Count, DestinationLink, Loaded } from "./basics";
+import { Button, Card, Count, DestinationLink, Loaded, Name } from "./basics";
 import { Chart, type Series, type Unit } from "./chart";
 import { BridgeLink, Description, incidentKey } from "./incidents";
 import { Choice, type Column, Table } from "./table";
@@ -18,6 +18,15 @@ const ranges: [string, string][] = [
   ["1440", "24 h"],
 ];
 const usualRange = "60";
+
+export function chosenRangeMs(): number {
+  const [minutes] = ranges.find(([value]) => value === param("range")) ?? [usualRange];
+  return Number(minutes) * 60_000;
+}
+
+export const RangeChoice = () => (
+  <Choice label="Range" name="range" options={ranges} initial={usualRange} />
+);
 
 function age(seconds: number): string {
   const units: [number, string][] = [
@@ -90,7 +99,7 @@ function layoutOf({ destination, bridge }: History): Layout {
 const fewIncidents = 3;
 const manyIncidents = 200;
 
-function Incidents({ of: { incidents } }: { of: History }) {
+export function Incidents({ incidents }: { incidents: (Incident & { broker?: string })[] }) {
   const [open, setOpen] = useState(false);
   if (incidents.length === 0) return null;
   const tools = incidents.length > fewIncidents && (
@@ -105,6 +114,7 @@ function Incidents({ of: { incidents } }: { of: History }) {
         {rows.map((row) => (
           <li key={incidentKey(row)}>
             <time class="muted">{dateTime(row.timeMs)}</time>
+            {row.broker && <Name text={row.broker} />}
             <div>
               <Description of={row} />
             </div>
@@ -170,8 +180,7 @@ interface HistoryProps {
 }
 
 export function HistoryOf({ peers = [], ...subject }: HistoryProps) {
-  const [minutes] = ranges.find(([value]) => value === param("range")) ?? [usualRange];
-  const query = { ...subject, rangeMs: Number(minutes) * 60_000 };
+  const query = { ...subject, rangeMs: chosenRangeMs() };
   const result = useQuery("history", query, ({ stepMs }) => Math.min(stepMs, 10_000));
   const { data, error } = result;
   if (subject.destination && error?.status === 404) return null; // its page says so
@@ -187,7 +196,7 @@ export function HistoryOf({ peers = [], ...subject }: HistoryProps) {
             </small>
           )}
         </div>
-        <Choice label="Range" name="range" options={ranges} initial={usualRange} />
+        <RangeChoice />
       </header>
       <Loaded result={{ data: data && related(data, peers), error }}>
         {(history) => (
@@ -198,7 +207,7 @@ export function HistoryOf({ peers = [], ...subject }: HistoryProps) {
               ))}
             </div>
             <div class="columns">
-              <Incidents of={history} />
+              <Incidents incidents={history.incidents} />
               <Peaks of={history} />
             </div>
           </>

@@ -128,6 +128,7 @@ func (c *Control) Reader(as *message.Principal) func(message.Destination) bool {
 // PeerNames gives peers a readable name.
 type PeerNames interface {
 	Label(id message.BrokerID) string
+	Name(id message.BrokerID) string
 }
 
 // ForBridge returns the rights of a bridge that acts as a user, or nil if it acts as none.
@@ -142,6 +143,7 @@ func (c *Control) ForBridge(as *message.Principal, peer message.BrokerID, names 
 		}
 		c.bridges[k] = c.For(*as, "bridge to "+names.Label(peer))
 		c.bridges[k].isBridge = true
+		c.bridges[k].peer = names.Name(peer)
 	}
 	return c.bridges[k]
 }

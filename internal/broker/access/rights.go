@@ -36,6 +36,7 @@ type Rights struct {
 	user     message.Principal
 	label    string
 	isBridge bool
+	peer     string // the name of a bridge's peer
 	cache    map[message.Destination]cached
 	lastSend message.Destination // the latest destination that passed CheckSend
 
@@ -228,7 +229,7 @@ func (r *Rights) deny(a Action, d, named message.Destination) error {
 		label += "; " + cause
 	}
 	if r.isBridge { // a client's connection counts its own refusals
-		r.control.rt.Fail(failure.Failure{Reason: message.AccessDenied, Dest: d,
+		r.control.rt.Fail(failure.Failure{Reason: message.AccessDenied, Dest: d, Peer: r.peer,
 			Text: text + " (" + label + ")"})
 	}
 	r.control.rt.Emit(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Dest: d,

@@ -17,6 +17,9 @@ func (c *Conn) Fail(f failure.Failure) {
 	if f.Client == (event.Client{}) {
 		f.Client = *c.Identity(c.ClientID, c.Principal.User)
 	}
+	if c.IsBridge {
+		f.Peer = c.Peer.Name
+	}
 	if f.Reason != message.Returned && f.Reason != message.Poisoned { // those end no connection
 		c.failedUntil = c.rt.Mono() + aftermath
 	}

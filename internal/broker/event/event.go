@@ -44,6 +44,7 @@ const (
 	WatchStarted       // by a Client, or By an operator
 	PeerRetired        // nothing waits for it any more
 	LoginHeld          // it cannot be checked now, and is tried again
+	PeerEmptied        // it has returned with another store
 )
 
 // Event is one occurrence that deserves a log line.

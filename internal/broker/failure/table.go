@@ -27,6 +27,7 @@ type Failure struct {
 	Dest   message.Destination // zero if there is none
 	Text   string              // the cause; it may name users and hosts
 	Source string              // the connector, bridge or subscription, if there is no Client
+	Peer   string              // the name of the other broker, if a bridge has failed
 	// Summary and Fix replace those of the Reason, unless they are "".
 	Summary, Fix string
 

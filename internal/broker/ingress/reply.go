@@ -39,6 +39,9 @@ type replies struct {
 	delayed map[message.Destination]bool
 	// hadPeers means that an earlier run has exchanged messages with another broker.
 	hadPeers bool
+	// unknownPeer has brought the latest request whose ReplyTo is unknown here, at unknownAt.
+	unknownPeer message.BrokerID
+	unknownAt   time.Duration
 }
 
 type expectation struct {
@@ -59,10 +62,15 @@ func (r *replies) obsolete(e expectation, now time.Duration) bool {
 // expectReply records the ReplyTo of a peer's message if it is an unknown temporary destination.
 func (in *Ingress) expectReply(to message.Destination, path []message.BrokerID) {
 	r := &in.replies
-	if !to.IsTemp() || in.conns.ByID(to.TempOwner()) != nil || r.expected[to] != 0 {
+	if !to.IsTemp() || in.conns.ByID(to.TempOwner()) != nil {
 		return
 	}
-	if d := in.dests.Find(to); r.missed[to] || (d != nil && !d.Temp.AwaitsSubscriber) {
+	d := in.dests.Find(to)
+	if d == nil && len(path) > 0 {
+		r.unknownPeer = path[len(path)-1]
+		r.unknownAt = in.rt.Mono()
+	}
+	if r.expected[to] != 0 || r.missed[to] || (d != nil && !d.Temp.AwaitsSubscriber) {
 		return
 	}
 	now := in.rt.Mono()
@@ -83,6 +91,12 @@ func (in *Ingress) expectReply(to message.Destination, path []message.BrokerID) 
 			in.awaitAdvisories(to, path[len(path)-1])
 		}
 	})
+}
+
+// LastUnknownRequester returns the peer that has brought the latest request whose temporary ReplyTo
+// destination was unknown here, and when. The time is 0 if there has been no such request.
+func (in *Ingress) LastUnknownRequester() (peer message.BrokerID, at time.Duration) {
+	return in.replies.unknownPeer, in.replies.unknownAt
 }
 
 // awaitAdvisories expects a destination beyond its deadline, for as long as its advisory may be

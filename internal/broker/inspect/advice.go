@@ -25,7 +25,7 @@ func (x *explainer) fix(reason message.Reason) string {
 	case reason == message.NoConsumer && x.d.Durable != nil:
 		return offlineFix(x.d.Durable)
 	case reason == message.Paused && x.named != nil:
-		return "run hopwire resume " + advice.Argument(ShortName(x.named.Name))
+		return "run " + resumeCommand(x.named.Name)
 	case reason == message.WindowFull && x.named != nil && !x.named.Name.IsQueue():
 		return message.InFlight.Releases() // further subscribers would not share its messages
 	case reason == message.MemoryFull:
@@ -38,6 +38,28 @@ func (x *explainer) fix(reason message.Reason) string {
 		return x.tempFix()
 	}
 	return reason.Releases()
+}
+
+// commands returns the command lines of fix; see ExplainRow.Commands.
+func (x *explainer) commands(reason message.Reason) []string {
+	switch {
+	case reason == message.NoConsumer:
+		return freeingCommands(x.d)
+	case reason == message.Paused && x.named != nil:
+		return []string{resumeCommand(x.named.Name)}
+	case reason == message.StoreFull && x.named != nil:
+		x.storeUsers()
+		return freeingCommands(x.largestUser)
+	case reason == message.DestinationFull:
+		if q := x.Ingress.Bottleneck(x.named, true).FullQuota(); q != nil && len(q.Holders()) > 0 {
+			return freeingCommands(largestHolders(q)[0])
+		}
+	}
+	return nil
+}
+
+func resumeCommand(queue message.Destination) string {
+	return "hopwire resume " + advice.Argument(ShortName(queue))
 }
 
 func usageText(limit, used int64) string {

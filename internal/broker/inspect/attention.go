@@ -39,6 +39,10 @@ type Finding struct {
 	// Alike has the rows of the other consumers that hold messages like the one of Row.
 	Alike   []ExplainRow
 	Refused []access.Refusal
+	// For blocked sends, Bottleneck is the destination that lacks the space, and Backlog says why
+	// the messages of this destination stay. Backlog may be nil.
+	Bottleneck message.Destination
+	Backlog    *Finding
 }
 
 // IsUnconsumed reports whether the finding is a queue that should have a consumer, and has none.
@@ -169,6 +173,12 @@ func (j *judge) findingOf(v verdict) Finding {
 		}
 		slices.SortFunc(f.Alike, compareRows)
 	}
+	if row.FlowControl {
+		f.Bottleneck = j.Ingress.Bottleneck(v.d, row.Reason != message.MemoryFull).Name
+		if backlog := j.verdictOnMessages(v.d); backlog.severity != Fine && j.usesMuchSpace(v) {
+			f.Backlog = new(j.findingOf(backlog))
+		}
+	}
 	if sub := v.d.Durable; sub != nil {
 		f.Durable = sub.Key
 		f.Peer = sub.Metadata.PeerName
@@ -176,6 +186,12 @@ func (j *judge) findingOf(v verdict) Finding {
 		f.Refused = j.Access.Refusals(v.d.Name)
 	}
 	return f
+}
+
+// usesMuchSpace reports whether a destination's own messages may be why its sends are blocked.
+func (j *judge) usesMuchSpace(v verdict) bool {
+	j.storeUsers()
+	return v.reason != message.StoreFull || v.d == j.largestUser
 }
 
 // worstVerdictOn is verdictOn, except that a topic includes its durable subscriptions, and that

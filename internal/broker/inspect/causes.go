@@ -43,13 +43,15 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 	if x.d.IsPlainQueue() && x.d.Durable == nil {
 		name := x.d.Name.Name
 		from, to := advice.Argument(ShortName(x.d.Name)), advice.Argument("queue://"+name+".held")
-		steps := "hopwire pause " + from
+		steps := []string{"hopwire pause " + from}
 		// A JMS client keeps a message that it retries, and a message in flight cannot be moved.
 		if c, isHeld := e.Owner.(*consumer.Consumer); isHeld && e.Held() && e.Retries > 0 {
-			steps += ", hopwire disconnect " + advice.Argument(c.Conn().ClientID)
+			steps = append(steps, "hopwire disconnect "+advice.Argument(c.Conn().ClientID))
 		}
-		row.Remedy = "set the message aside with " + steps + ", hopwire move " + from + " " + to +
-			" --id=" + advice.Argument(id) + " and hopwire resume " + from + "; " + forGood
+		steps = append(steps, "hopwire move "+from+" "+to+" --id="+advice.Argument(id))
+		row.Remedy = "set the message aside with " + strings.Join(steps, ", ") + " and " +
+			resumeCommand(x.d.Name) + "; " + forGood
+		row.Commands = append(steps, resumeCommand(x.d.Name))
 	}
 	return row
 }
@@ -188,6 +190,7 @@ func (j *judge) storeUsers() advice.Advice {
 	}
 	j.users.Text = "the store is used by " + strings.Join(texts, "; ")
 	j.users.Fix = freeingFix(users[0])
+	j.largestUser = users[0]
 	return *j.users
 }
 
@@ -217,25 +220,35 @@ func freeingFix(d *dest.Destination) string {
 	return offlineFix(sub)
 }
 
+// freeingCommands returns the command lines that freeingFix may have. d may be nil.
+func freeingCommands(d *dest.Destination) []string {
+	if d == nil || d.Durable == nil || !d.Durable.IsOffline() || d.Durable.Key.IsProxy() {
+		return nil
+	}
+	return []string{removeCommand(d.Durable)}
+}
+
+func removeCommand(sub *dest.Durable) string {
+	client, name := advice.Argument(sub.Key.ClientID), advice.Argument(sub.Key.Name)
+	if strings.HasPrefix(sub.Key.ClientID, "-") || strings.HasPrefix(sub.Key.Name, "-") {
+		client = "-- " + client // they are no flags
+	}
+	return "hopwire remove-durable " + client + " " + name
+}
+
 func offlineFix(sub *dest.Durable) string {
 	if sub.IsPart {
 		return "reconnect the durable subscriber; these are messages of its subscription, which is moving"
 	}
-	arguments := advice.Argument(sub.Key.ClientID) + " " + advice.Argument(sub.Key.Name)
-	if strings.HasPrefix(sub.Key.ClientID, "-") || strings.HasPrefix(sub.Key.Name, "-") {
-		arguments = "-- " + arguments // they are no flags
-	}
 	if sub.Elsewhere {
 		return "connect a member of the shared subscription, here or on a bridged broker (if it is gone" +
-			" for good, hopwire remove-durable " + arguments + " on each broker deletes it with its" +
-			" messages)"
+			" for good, " + removeCommand(sub) + " on each broker deletes it with its messages)"
 	}
 	if strings.HasPrefix(sub.Key.Name, network.PartPrefix) {
 		// An MQTT subscription keeps this name if its usual one was in use during a move.
 		return "reconnect the device; despite its name, this is the device's own subscription (only if" +
-			" the device is gone for good, hopwire remove-durable " + arguments + " deletes it with its" +
-			" messages)"
+			" the device is gone for good, " + removeCommand(sub) + " deletes it with its messages)"
 	}
-	return "reconnect the durable subscriber (if it is gone for good, hopwire remove-durable " +
-		arguments + " deletes the subscription with its messages)"
+	return "reconnect the durable subscriber (if it is gone for good, " + removeCommand(sub) +
+		" deletes the subscription with its messages)"
 }

@@ -49,6 +49,9 @@ type ExplainRow struct {
 	Remedy   string // what to do about it
 	Remark   string // may be ""
 	Fix      string // the instruction in Remark, if it has one
+	// Commands are the command lines in Remedy that must be given a broker in a network.
+	Commands []string
+	Peer     string // the name of the broker for which the messages wait, if a bridge has the row
 	// FlowControl means that the row counts sends which flow control blocks, not accepted messages.
 	FlowControl bool
 	// Working means that the messages wait for a consumer that makes progress.
@@ -206,7 +209,8 @@ func (x *explainer) addSubscriptions(out *Explanation) {
 func (x *explainer) row(reason message.Reason, who string) *ExplainRow {
 	k := rowKey{reason, who}
 	if x.rows[k] == nil {
-		x.rows[k] = &ExplainRow{Reason: reason, Who: who, Remedy: x.fix(reason)}
+		x.rows[k] = &ExplainRow{Reason: reason, Who: who, Remedy: x.fix(reason),
+			Commands: x.commands(reason)}
 	}
 	return x.rows[k]
 }

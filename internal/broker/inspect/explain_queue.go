@@ -230,11 +230,16 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 	switch {
 	case e.Held():
 		reason, who := x.holderOf(e)
-		if row := x.add(reason, who, e); !e.InDoubt() {
+		if row := x.add(reason, who, e); e.InDoubt() {
+			row.Peer = x.Peers.Name(e.InDoubtPeers[0])
+		} else {
 			holder, _ := e.Owner.(queue.Subscriber)
 			x.describe(row, holder)
 			if row.Count == 1 && row.consumer != nil {
 				row.Group = e.Message.GroupID
+			}
+			if row.Count == 1 && row.Peer != "" {
+				x.describeDetour(row, e)
 			}
 		}
 	case e.Message.Expired(x.Runtime.Wall()):
@@ -257,6 +262,22 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 				explainStringProperty(row, e.Message)
 			}
 		})
+	}
+}
+
+// describeDetour names the TTL if a message is stuck on a bridge only because it may not take
+// another one. Two full queues can block each other in this way.
+func (x *explainer) describeDetour(row *ExplainRow, e *queue.Entry) {
+	if x.now-e.Arrived < maxWait || len(e.Message.BrokerPath) == 0 {
+		return
+	}
+	for _, b := range x.d.Bridges {
+		if b.Decide(x.d, e.Message, e.Redelivery, e.Arrived, x.now).Reason == message.TTLMessage {
+			row.Remark = "they take this detour because messageTTL keeps them from the consumers behind the " +
+				b.Label()
+			row.Remedy = message.TTLMessage.Releases()
+			return
+		}
 	}
 }
 
@@ -308,13 +329,22 @@ func (x *explainer) describe(row *ExplainRow, s queue.Subscriber) {
 		row.setConsumer(s)
 		row.Selector = s.Info().Selector
 	case dest.Bridge:
-		if row.Reason == message.InFlight {
+		if row.Reason == message.InFlight || waitsForPeer(row.Reason) {
+			row.Peer = x.Peers.Name(s.Subscription().Peer)
+		}
+		if row.Reason == message.InFlight && row.Count <= 1 {
 			row.Remedy = "wait for the peer to confirm the message, or for the link to close"
 		}
 		if r, ok := s.Subscription().Sink.(network.Remarker); ok && row.Remark == "" {
 			row.Remark, row.Fix = r.Remark(row.Reason, peering.ReplayPolicy(x.d.Policy), x.Runtime.Mono())
 		}
 	}
+}
+
+// waitsForPeer reports whether a bridge's refusal depends on its link or its peer, and not on the
+// message.
+func waitsForPeer(r message.Reason) bool {
+	return lacksCapacity(r) || r == message.RemoteSilent || r == message.RemoteDenied
 }
 
 func (row *ExplainRow) setConsumer(c *consumer.Consumer) {

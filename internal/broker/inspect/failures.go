@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
@@ -32,6 +33,11 @@ type Failing struct {
 	// have a notice of their own.
 	Subscription string
 	Covers       int
+	Commands     []string // see ExplainRow.Commands
+	// Peer names the broker whose bridge has failed, or whose requests cannot be answered.
+	Peer string
+	// DeniesConsumer means that a client may not consume from Dest.
+	DeniesConsumer bool
 }
 
 // Sentence joins Text and Details.
@@ -127,6 +133,14 @@ func (j *judge) failingOf(s *failure.Series) Failing {
 		Fix:     cmp.Or(s.Fix, s.Reason.Releases(), message.CommandRefused.Releases())}
 	if !s.SeveralDests {
 		f.Dest = s.Dest
+	}
+	f.Peer = s.Peer
+	f.DeniesConsumer = s.Reason == message.AccessDenied && slices.ContainsFunc(
+		j.Access.Refusals(f.Dest),
+		func(r access.Refusal) bool { return r.Right == access.Read && !r.IsBridge })
+	if peer, at := j.Ingress.LastUnknownRequester(); s.Reason == message.TempGone && at > 0 &&
+		s.Last-at < time.Minute {
+		f.Peer = j.Peers.Name(peer)
 	}
 	return f
 }

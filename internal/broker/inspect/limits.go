@@ -154,6 +154,9 @@ type Limit struct {
 	Largest Share
 	Users   string // a clause that says more than Largest, or ""
 	Release string // how to lower the use
+	// LargestDest is the destination behind Largest, if it is one. Commands are those of Release.
+	LargestDest message.Destination
+	Commands    []string
 
 	// For a kind that Fills, Backlog is the size of the messages in it, and Growing names the user
 	// that grows fastest, if any does.

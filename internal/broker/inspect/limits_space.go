@@ -48,6 +48,8 @@ func (u *spaceUsers) row(kind *LimitKind, used, limit int64) Limit {
 	if d := u.largest; d != nil {
 		l.Largest = Share{nameAsUser(d), u.bytes}
 		l.Release = freeingFix(d)
+		l.LargestDest = d.Name
+		l.Commands = freeingCommands(d)
 	}
 	if u.growing != nil {
 		l.Growing = nameAsUser(u.growing)
@@ -130,7 +132,8 @@ func (j *judge) destinationRow(kind *LimitKind, u destinationUse) Limit {
 	}
 	name := nameAsUser(u.d)
 	l := Limit{Kind: kind, Subject: name, Used: u.used, Limit: u.limit, Backlog: u.used,
-		Largest: Share{name, u.used}, Release: freeingFix(u.d)}
+		Largest: Share{name, u.used}, Release: freeingFix(u.d), LargestDest: u.d.Name,
+		Commands: freeingCommands(u.d)}
 	if kind == DestinationMemoryLimit {
 		j.describeMemory(&l, u.d)
 	}
@@ -247,7 +250,7 @@ func (j *judge) destinationCounts() (rows []Limit) {
 	j.DestinationCounter.EachCount(func(e *policy.Entry, kind message.Kind, count int) {
 		l := Limit{Kind: DestinationsLimit, Subject: policySubject(e, kindsInPlural[kind]),
 			Used: int64(count), Limit: int64(e.MaxDestinations),
-			Release: "delete unused destinations with hopwire delete or gcInactiveDestinations"}
+			Release: "delete unused destinations with hopwire delete QUEUE or gcInactiveDestinations"}
 		if l.Limit > 0 && l.Percent() >= describedPercent {
 			l.Largest = j.commonestName(e, kind)
 		}

@@ -36,7 +36,7 @@ func (x *explainer) oneHopHint(d *dest.Destination) []advice.Advice {
 // whose subscription here has not followed them.
 func (x *explainer) movedSubscriberHints(d *dest.Destination) (hints []advice.Advice) {
 	fix := `set roamingClients="true" on both brokers, or delete one of the subscriptions with` +
-		" hopwire remove-durable"
+		" hopwire remove-durable CLIENT NAME"
 	if x.Runtime.Roaming {
 		fix = "check that the other broker has roamingClients too, and that the bridge's user may read" +
 			" the topic"

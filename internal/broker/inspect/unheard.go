@@ -116,12 +116,13 @@ func (u *unheardTopics) findings(now time.Duration) []Failing {
 }
 
 func (n *namesakes) finding() Failing {
+	command := "hopwire remove-durable --offline -- " + advice.Argument(n.topic.String()) + " " +
+		advice.Argument(n.name)
 	return Failing{Severity: Warning, Reason: message.NoConsumer, Dest: n.topic,
-		Subscription: n.name, Covers: n.withMessages,
+		Subscription: n.name, Covers: n.withMessages, Commands: []string{command},
 		Text: plural.Of(n.count, "subscription") + " named " + n.name + " have no subscriber, and new" +
 			" ones keep appearing",
-		Fix: "give the subscriber a client id that stays the same when it restarts; hopwire" +
-			" remove-durable --offline -- " + advice.Argument(n.topic.String()) + " " +
-			advice.Argument(n.name) + " deletes every offline subscription of this name with its" +
-			" messages, so check the client ids that it lists first"}
+		Fix: "give the subscriber a client id that stays the same when it restarts; " + command +
+			" deletes every offline subscription of this name with its messages, so check the client ids" +
+			" that it lists first"}
 }

@@ -66,9 +66,10 @@ type judge struct {
 
 	repeating   map[message.Destination][]*failure.Series // see repeatingAt
 	uncommitted map[message.Destination][]txn.Uncommitted
-	unconsumed  *nameIndex     // built when it is first needed
-	users       *advice.Advice // likewise; see storeUsers
-	capacity    int64          // likewise; see storeCapacity
+	unconsumed  *nameIndex        // built when it is first needed
+	users       *advice.Advice    // likewise; see storeUsers
+	largestUser *dest.Destination // of the store; storeUsers sets it, unless there is none
+	capacity    int64             // likewise; see storeCapacity
 }
 
 func (in *Inspector) newJudge() *judge {
@@ -77,8 +78,17 @@ func (in *Inspector) newJudge() *judge {
 }
 
 // verdictOn returns the first critical fault or warning, or else the first notice.
-func (j *judge) verdictOn(d *dest.Destination) (worst verdict) {
-	for _, find := range [...]func(*judge, *dest.Destination) verdict{(*judge).blockedSends,
+func (j *judge) verdictOn(d *dest.Destination) verdict {
+	if v := j.blockedSends(d); v.severity != Fine {
+		v.d = d
+		return v
+	}
+	return j.verdictOnMessages(d)
+}
+
+// verdictOnMessages is verdictOn without the blocked sends.
+func (j *judge) verdictOnMessages(d *dest.Destination) (worst verdict) {
+	for _, find := range [...]func(*judge, *dest.Destination) verdict{
 		(*judge).damage, (*judge).failedRead, (*judge).redeliveryLoop, (*judge).heldTooLong,
 		(*judge).stuckHeld, (*judge).skewedSender, (*judge).expiryUnread, (*judge).waitsTooLong,
 		(*judge).openTransaction, (*judge).overdueJobs, (*judge).wrongName} {

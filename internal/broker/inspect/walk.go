@@ -19,8 +19,11 @@ type Reading struct {
 	Name message.Destination
 	// Messages, InFlight and Oldest are those of a queue, or of a topic's durable subscriptions.
 	Messages, InFlight int64
-	Oldest             time.Duration // may be a lower bound; see dest.Waiting
-	Consumers          int           // including the subscriptions of bridges
+	// TopicBacklog counts the messages of a topic that wait for its subscribers. Unlike Messages, it
+	// leaves out those of other topics in a subscription with a wildcard.
+	TopicBacklog int64
+	Oldest       time.Duration // may be a lower bound; see dest.Waiting
+	Consumers    int           // including the subscriptions of bridges
 
 	Enqueued, Dequeued, Forwarded int64 // since the start
 }
@@ -56,6 +59,9 @@ func (w *Walk) Next(out []Reading) (_ []Reading, more bool) {
 		}
 		for _, h := range d.Bindings {
 			r.addQueue(h.Sub.Dest)
+		}
+		if r.Messages > 0 && d.Queue == nil {
+			r.TopicBacklog = d.Waiting().Messages
 		}
 		if d.Durable == nil && (r != (Reading{}) || d.Uses() > 0) {
 			r.ID, r.Name = uint64(d.ID), d.Name

@@ -200,7 +200,7 @@ var capacityReasons = []ReasonText{
 			" moment after the start, or as long as the disk returns errors. The sends count as" +
 			" blocked by flow control. The counter includes failed reads."},
 	{AwaitingPeers, "the broker has just started, and does not have its peers' subscriptions yet",
-		"wait 5 s, or longer on a slow link; if a peer is gone for good, run hopwire retire",
+		"wait 5 s, or longer on a slow link; if a peer is gone for good, run hopwire retire PEER",
 		"With `roamingClients`, this holds back sends and due jobs for topics and virtual topics, and" +
 			" the later sends of the same connection."},
 	{NoAnswer, "a linked broker has not answered a question",
@@ -209,7 +209,7 @@ var capacityReasons = []ReasonText{
 			" on the link. Without the answer, it goes on as during a partition."},
 	{Unreadable, "stored messages are damaged and cannot be read",
 		"stop the broker and run hopwire repair FILE, which keeps every readable message; hopwire" +
-			" purge would also delete a queue's undamaged messages",
+			" purge QUEUE would also delete a queue's undamaged messages",
 		"Damaged messages are not delivered and do not hold up others. They are delivered if they" +
 			" become readable again. The code also counts an invalid record that was removed," +
 			" unreadable duplicate-detection records (a resend is then accepted twice), and two stored" +
@@ -329,7 +329,7 @@ var discardReasons = []ReasonText{
 			" lead to one peer."},
 	{IDReused, "a producer has used one id for different messages",
 		"make that client give each message an id of its own, and deliver the dead letters with" +
-			` hopwire retry or move. If only its repeats differ, set sendReusedIdToDLQ="false"`,
+			` hopwire retry QUEUE. If only its repeats differ, set sendReusedIdToDLQ="false"`,
 		"The id is within its [`duplicateWindow`](../messaging/duplicates.md#one-id-for-two-messages)," +
 			" but the body is different. The send is confirmed, and the message becomes a dead letter." +
 			" Once the dead letter queue has no spare space, all but a destination's first three such" +

@@ -104,8 +104,8 @@ var forwardingReasons = []ReasonText{
 			" [shared subscription](../protocols/mqtt.md#one-group-across-brokers), and for the" +
 			" target of a composite or a mirror that an earlier broker's rule has fed."},
 	{Draining, "a drain of the messages has not finished",
-		"run hopwire drain until the old queue is empty, or hopwire drain --release if the old broker" +
-			" is gone",
+		"run hopwire drain URL until the old queue is empty, or hopwire drain --release URL if the" +
+			" old broker is gone",
 		"Until then no bridge forwards the messages that it has brought, and the scheduled messages" +
 			" that it takes away do not fire. See [migrating](../start/migrating.md)."},
 }
@@ -148,7 +148,7 @@ var bridgeReasons = []ReasonText{
 		"With [`roamingClients`](../networks/roaming.md) or `followDurable`, the empty subscription" +
 			" here is deleted after the handover. The counter counts subscriptions."},
 	{Orphaned, "no bridge forwards this network durable subscription",
-		"run hopwire adopt-durable to forward its messages",
+		"run hopwire adopt-durable CLIENT NAME to forward its messages",
 		"Its bridge was renamed or removed or no longer carries the topic, or its peer is retired." +
 			" Without `roamingClients`, it suffices that no connector lists the peer, and that it has" +
 			" been away for an hour. `hopwire remove-durable` deletes the subscription and its" +

@@ -55,6 +55,9 @@ type KnownPeer struct {
 	Cause RetireCause // set if it is retired
 	// AwaySince is when its last link ended at the latest. It is zero unless the peer is away.
 	AwaySince time.Time
+	// EmptiedAt is when a broker with a store that was never seen before took its name. It is zero
+	// unless the Cause is Replaced, and after a restart.
+	EmptiedAt time.Time
 }
 
 // IsExpected reports whether a peer whose bridge has been down for some time is expected back. One

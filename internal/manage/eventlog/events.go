@@ -37,6 +37,7 @@ var brokerEvents = map[event.Kind]struct {
 	event.ConsumerAborted:     {slog.LevelWarn, "slow consumer aborted"},
 	event.ConsumerWarning:     {slog.LevelWarn, "consumer warning"},
 	event.PeerRetired:         {slog.LevelInfo, "peer retired"},
+	event.PeerEmptied:         {slog.LevelWarn, "peer has lost its store"},
 	event.PeerWarning:         {slog.LevelWarn, "peer warning"},
 	event.AccessDenied:        {slog.LevelWarn, "access denied"},
 	event.BridgeConnected:     {slog.LevelInfo, "inbound bridge connected"},

@@ -29,6 +29,6 @@ func (l *Log) bridgeFailure(e *bridge.Event) {
 	isCounted := e.Reason.Words() != "" && e.Reason != message.AccessDenied
 	if isCounted && levelOf(*e) >= slog.LevelWarn {
 		l.fail(failure.Failure{Reason: e.Reason, Source: e.Connector, Dest: e.Destination,
-			Text: "bridge " + e.Connector + ": " + e.Text})
+			Peer: e.PeerName, Text: "bridge " + e.Connector + ": " + e.Text})
 	}
 }

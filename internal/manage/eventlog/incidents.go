@@ -17,6 +17,7 @@ var incidentKinds = map[event.Kind]operate.IncidentKind{
 	event.ConsumerAborted:    operate.ConsumerAborted,
 	event.DeadLettered:       operate.DeadLettered,
 	event.StoreProblem:       operate.StoreProblem,
+	event.PeerEmptied:        operate.StoreProblem,
 	event.BridgeConnected:    operate.BridgeUp,
 	event.BridgeDisconnected: operate.BridgeDown,
 	event.AdminAction:        operate.OperatorAction,

@@ -131,6 +131,7 @@ func (s *sampler) addDestination(r *inspect.Reading, was previous) previous {
 		s.sums[oldestMs] = max(s.sums[oldestMs], v[oldestMs])
 	}
 	if !r.Name.IsAdvisory() {
+		s.sums[messages] += float32(r.TopicBacklog)
 		s.sums[consumers] += v[consumers]
 	}
 	if now.abandoned != was.abandoned && !k.onRequest() {

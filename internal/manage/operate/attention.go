@@ -48,7 +48,7 @@ type Finding struct {
 	Broker   string `json:"broker"`
 	// Part is "destination", or a Part of a Problem.
 	Part string `json:"part"`
-	// Subject is the destination, or the peer of the bridge. It is "" for the other parts.
+	// Subject is the destination, the peer of the bridge, or the peer that has a new store.
 	Subject string `json:"subject,omitempty"`
 	Reason  string `json:"reason,omitempty"` // the reason code, if there is one
 	Limit   string `json:"limit,omitempty"`  // the Name of the manage.Limit that it is about
@@ -68,6 +68,29 @@ type Finding struct {
 	// Covers counts the notices about single subscriptions for which this finding stands.
 	Subscription string `json:"subscription,omitempty"`
 	Covers       int    `json:"covers,omitempty"`
+
+	// Summary is Text without socket errors and ids, or "" if Text has none.
+	Summary string `json:"summary,omitempty"`
+	// Commands are the command lines in Fix that must be given a broker in a network.
+	Commands []string `json:"commands,omitempty"`
+	// WaitsFor leads to the finding that causes this one, if there is such a finding.
+	WaitsFor Wait `json:"waitsFor,omitzero"`
+	// Backlog says why the messages stay in a destination whose sends are blocked.
+	Backlog *Cause `json:"backlog,omitempty"`
+	// Omitted counts the findings that wait for the same thing, and that a long list leaves out.
+	// OmittedCount is the sum of their counts.
+	Omitted      int   `json:"omitted,omitempty"`
+	OmittedCount int64 `json:"omittedCount,omitempty"`
+	// Member is the address of the replicated group's member that has the fault.
+	Member string `json:"member,omitempty"`
+	// LoginRefused means that the peer refuses the login of the bridge.
+	LoginRefused bool `json:"loginRefused,omitempty"`
+	// DeniesConsumer means that a client may not consume from the destination.
+	DeniesConsumer bool `json:"deniesConsumer,omitempty"`
+	// Abridged means that Text lacks the users and hosts, which a broker does not tell its peers.
+	Abridged bool `json:"abridged,omitempty"`
+	// Withheld means that the messages of the topic do not reach a connected subscriber.
+	Withheld bool `json:"withheld,omitempty"`
 
 	note string // ends Text, whatever the cause
 	// These are the lines that a check of the status adds to the Health, if any.
@@ -94,7 +117,7 @@ func (a *Attention) Total() int { return a.Critical + a.Warnings + a.Notices }
 func (a *Attention) Add(findings ...Finding) {
 	for i := range findings {
 		f := &findings[i]
-		a.count(Class{Severity: f.Severity, Part: f.Part, Reason: f.Reason}, 1)
+		a.count(Class{Severity: f.Severity, Part: f.Part, Reason: f.Reason}, 1+f.Omitted)
 	}
 	a.Findings = append(a.Findings, findings...)
 }
@@ -126,8 +149,12 @@ func (a *Attention) Merge(other *Attention) {
 func (a *Attention) plausible() *Attention {
 	const most = 1 << 20
 	clamp := func(n int) int { return min(max(n, 0), most) }
+	findings := slices.Clone(firstOf(a.Findings, MaxSharedFindings))
+	for i := range findings {
+		findings[i].Omitted = clamp(findings[i].Omitted)
+	}
 	return &Attention{Critical: clamp(a.Critical), Warnings: clamp(a.Warnings),
-		Notices: clamp(a.Notices), Findings: firstOf(a.Findings, MaxSharedFindings)}
+		Notices: clamp(a.Notices), Findings: findings}
 }
 
 // Cut sorts the findings, and keeps the worst. Among equals a broker's parts come before its
@@ -144,7 +171,7 @@ func (a *Attention) Cut(limit int) {
 		return cmp.Or(rank(&y)-rank(&x), cmp.Compare(y.Count, x.Count), cmp.Compare(x.Broker, y.Broker),
 			cmp.Compare(x.Subject, y.Subject))
 	})
-	a.Findings = a.Findings[:min(len(a.Findings), limit)]
+	a.Findings = firstOf(foldConsequences(a.Findings, limit), limit)
 }
 
 // FromCounts returns an Attention with the core's counts, and no findings.
@@ -163,27 +190,42 @@ func FromCounts(a *inspect.Attention) Attention {
 // may be the cause, and consumers are those of the destination.
 func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfWay,
 	consumers []Consumer) Finding {
+	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
+		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed(), note: f.Note,
+		Subscription: f.Durable.Name}
+	out.SetCause(causeOf(broker, f, ways, consumers))
+	if f.Row.Reason == message.BridgeDown {
+		out.Absent = f.Peer
+		out.WaitsFor = Wait{For: ForBridge, Subject: f.Peer}
+	}
+	if f.Row.FlowControl && f.Row.Reason.IsShortage() {
+		out.WaitsFor = Wait{For: ForLimit, Subject: f.Bottleneck.String()}
+	}
+	if f.Backlog != nil {
+		out.Backlog = causeOf(broker, f.Backlog, ways, consumers)
+	}
+	if f.Row.Reason == message.Expired {
+		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
+		out.Why = ""
+		out.Summary = ""
+	}
+	if n := f.Row.Behind; n > 0 {
+		more := "; the queue has " + plural.Of(n, "more message")
+		out.Summary = cmp.Or(out.Summary, out.Text) + more
+		out.Text += more
+	}
+	return out
+}
+
+func causeOf(broker string, f *inspect.Finding, ways []manage.ExplanationOfWay,
+	consumers []Consumer) *Cause {
 	rows := append([]inspect.ExplainRow{f.Row}, f.Alike...)
 	x := manage.FromExplanation(broker, &inspect.Explanation{Rows: rows,
 		Status: inspect.DestinationStatus{Name: f.Name}, Refused: f.Refused})
 	x.Ways = ways
 	at := &Whereabouts{Broker: broker, Explanation: x, Consumers: consumers}
 	d := diagnosis{byName: map[string]*Whereabouts{broker: at}, at: at, row: &x.Rows[0]}
-	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
-		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed(), note: f.Note,
-		Subscription: f.Durable.Name}
-	out.SetCause(d.cause())
-	if f.Row.Reason == message.BridgeDown {
-		out.Absent = f.Peer
-	}
-	if f.Row.Reason == message.Expired {
-		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
-		out.Why = ""
-	}
-	if n := f.Row.Behind; n > 0 {
-		out.Text += "; the queue has " + plural.Of(n, "more message")
-	}
-	return out
+	return d.cause()
 }
 
 // SetCause replaces the description of a finding about a destination.
@@ -193,6 +235,14 @@ func (f *Finding) SetCause(c *Cause) {
 	f.Text = joinClauses(c.Sentence(""), "; ", f.note)
 	f.Why = c.Text
 	f.Fix = c.Fix
+	f.Commands = c.Commands
+	f.WaitsFor = c.WaitsFor
+	f.Summary = ""
+	if c.Plain != "" {
+		plain := *c
+		plain.Text = c.Plain
+		f.Summary = joinClauses(plain.Sentence(""), "; ", f.note)
+	}
 }
 
 // AttentionOf joins the findings of the brokers on a map. own replaces those of its local broker.
@@ -214,6 +264,7 @@ func AttentionOf(m *Map, own *Attention) *NetworkAttention {
 			out.Findings[i].Broker = b.Name // a peer may not speak for another
 		}
 	}
+	out.weighNewStores(m)
 	out.Add(meshDeploymentFindings(m)...)
 	for _, u := range m.Silent {
 		out.Add(Finding{Severity: manage.Warning, Broker: u.Broker, Part: "broker", Absent: u.Broker,
@@ -242,7 +293,12 @@ func MergeAttention(all []*NetworkAttention) *NetworkAttention {
 				source[f.Broker] = x
 			}
 			// Two brokers that are not linked may have the same name.
-			if source[f.Broker] == x || slices.Index(x.Brokers, f.Broker) == 0 {
+			isTaken := source[f.Broker] == x || slices.Index(x.Brokers, f.Broker) == 0
+			if f.Withheld { // A list may hide the subscriber from the publisher's broker.
+				isTaken = !slices.ContainsFunc(out.Findings,
+					func(g Finding) bool { return g.Withheld && g.Subject == f.Subject })
+			}
+			if isTaken {
 				out.Add(f)
 			}
 		}

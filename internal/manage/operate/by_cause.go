@@ -1,7 +1,8 @@
 package operate
 
 import (
-	"regexp"
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +14,8 @@ import (
 	"hopwire/internal/manage"
 )
 
-// This file merges the findings of a network, so that an operator sees each cause once.
+// This file merges the findings of a network, so that an operator sees each cause once. The ends of
+// the chains (chain.go) are the causes, and the other findings are what those hold up.
 
 // ByCause is an Attention whose findings with a common cause are merged.
 type ByCause struct {
@@ -24,14 +26,16 @@ type ByCause struct {
 	Findings manage.List[MergedFinding] `json:"findings"` // worst first
 }
 
-// MergedFinding stands for the findings that have one cause.
+// MergedFinding stands for the findings that have one cause. It has the worst of their severities.
 type MergedFinding struct {
 	Finding
 	// Brokers are those that have the fault. For an absent broker, that is the absent one alone.
 	Brokers manage.List[string] `json:"brokers"`
+	// Details has the figures of a limit that the cause has filled, or is "".
+	Details string `json:"details,omitempty"`
 }
 
-// causeKey is equal for the findings that have one cause.
+// causeKey is equal for the ends of chains that are one cause, as seen by several brokers.
 type causeKey struct {
 	absent                              string
 	link                                [2]string
@@ -40,28 +44,40 @@ type causeKey struct {
 	nth                                 int // tells the findings of one broker apart
 }
 
+// causeGroup has the findings of one cause, each list with the worst first.
+type causeGroup struct {
+	key    causeKey
+	ends   []Finding
+	heldUp []Finding
+	listed []Finding // all of them but the backlogs behind blocked sends, which nobody has counted
+}
+
 // MergeByCause merges the findings of a. If mustSelect is set, every advised command gets the flag
 // that selects its brokers. Otherwise only a command for several brokers does.
 func MergeByCause(a *NetworkAttention, mustSelect bool) *ByCause {
 	counts := Attention{Critical: a.Critical, Warnings: a.Warnings, Notices: a.Notices}
 	out := &ByCause{}
-	for _, group := range groupByCause(a) {
-		m := mergeGroup(group, a.Brokers)
+	for _, g := range groupByCause(a) {
+		m := g.merge()
+		if len(m.Commands) == 0 {
+			m.Commands = commandsOfReleased(m.Fix)
+		}
 		if mustSelect || len(m.Brokers) > 1 {
-			m.Fix = SelectBrokers(m.Fix, m.Brokers)
+			m.Fix, m.Commands = SelectBrokers(m.Fix, m.Commands, m.Brokers)
 		}
 		out.Findings = append(out.Findings, m)
 		counts.count(Class{Severity: m.Severity}, 1)
-		listedNotices, covered := 0, 0
-		for i := range group {
-			covered += group[i].Covers
-			if group[i].Severity == manage.Notice {
-				listedNotices++
+		notices, covered := 0, 0
+		for i := range g.listed {
+			f := &g.listed[i]
+			covered += f.Covers
+			if f.Severity == manage.Notice {
+				notices += 1 + f.Omitted
 			} else {
-				counts.count(Class{Severity: group[i].Severity}, -1)
+				counts.count(Class{Severity: f.Severity}, -1-f.Omitted)
 			}
 		}
-		counts.Notices -= max(listedNotices, covered)
+		counts.Notices -= max(notices, covered)
 	}
 	out.Critical = max(0, counts.Critical)
 	out.Warnings = max(0, counts.Warnings)
@@ -69,23 +85,37 @@ func MergeByCause(a *NetworkAttention, mustSelect bool) *ByCause {
 	return out
 }
 
-// groupByCause keeps the order of the findings, so the worst of each group is its first.
-func groupByCause(a *NetworkAttention) (groups [][]Finding) {
-	index := map[causeKey]int{}
-	for _, f := range a.Findings {
-		key, isShared := keyOf(&f, a)
-		isOfSameBroker := func(other Finding) bool { return other.Broker == f.Broker }
-		i, exists := index[key]
-		for exists && !isShared && slices.ContainsFunc(groups[i], isOfSameBroker) {
-			key.nth++
-			i, exists = index[key]
+// groupByCause returns the groups in the order of their worst findings.
+func groupByCause(a *NetworkAttention) (groups []*causeGroup) {
+	c := newChains(a.Findings)
+	byKey, byEnd := map[causeKey]*causeGroup{}, map[int]*causeGroup{}
+	for i := range c.findings {
+		end := c.end(i)
+		g := byEnd[end]
+		if g == nil && i >= c.listed {
+			continue // Nothing waits for this backlog.
 		}
-		if !exists {
-			i = len(groups)
-			index[key] = i
-			groups = append(groups, nil)
+		if g == nil {
+			f := &c.findings[end]
+			key, isShared := keyOf(f, a)
+			isOfSameBroker := func(other Finding) bool { return other.Broker == f.Broker }
+			for byKey[key] != nil && !isShared && slices.ContainsFunc(byKey[key].ends, isOfSameBroker) {
+				key.nth++
+			}
+			if byKey[key] == nil {
+				byKey[key] = &causeGroup{key: key}
+				groups = append(groups, byKey[key])
+			}
+			g = byKey[key]
+			byEnd[end] = g
+			g.ends = append(g.ends, *f)
 		}
-		groups[i] = append(groups[i], f)
+		if i != end {
+			g.heldUp = append(g.heldUp, c.findings[i])
+		}
+		if i < c.listed {
+			g.listed = append(g.listed, c.findings[i])
+		}
 	}
 	return groups
 }
@@ -96,12 +126,23 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	isAbandoned := func(x Finding) bool {
 		return x.Covers > 0 && x.Subject == f.Subject && x.Subscription == f.Subscription
 	}
+	isOfLink := f.WaitsFor.For == ForPeer || (f.WaitsFor.For == ForBridge && f.Part == DestinationPart)
 	switch reason := message.Reason(f.Reason); {
 	case f.Absent != "" && !slices.Contains(a.Brokers, f.Absent):
 		return causeKey{absent: f.Absent}, true
-	case f.Absent != "" && f.Part == "bridge" && reason == message.BridgeDown:
-		// Both ends run, and each reports their link.
-		return causeKey{link: [2]string{min(f.Broker, f.Absent), max(f.Broker, f.Absent)}}, false
+	case f.Absent != "" && f.Part == "bridge": // Both ends run, and each may report their link.
+		return linkKey(f.Broker, f.Absent), true
+	case isOfLink && (reason == message.BridgeDown || reason == message.RemoteSilent):
+		return linkKey(cmp.Or(f.WaitsFor.Broker, f.Broker), f.WaitsFor.Subject), true
+	case f.Part == "bridge" && (reason == message.DemandUnseen || reason == message.RemoteDenied),
+		f.isNewStore():
+		return key, true // The fault is the peer's.
+	case isOfLink && reason == message.DemandUnseen:
+		return causeKey{part: "bridge", subject: f.WaitsFor.Subject, reason: f.Reason}, true
+	case f.isDenial() && (f.Part == "bridge" || f.WaitsFor.For == ForBridge):
+		// The bridges of this broker lack a permission here, as its peers' bridges may.
+		return causeKey{part: "bridge", subject: cmp.Or(f.WaitsFor.Broker, f.Broker),
+			reason: string(message.RemoteDenied)}, true
 	case reason == message.LoginUnavailable:
 		return key, true // Each host of a client has its own finding.
 	case f.Subscription != "" && slices.ContainsFunc(a.Findings, isAbandoned):
@@ -114,16 +155,19 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	return key, false
 }
 
-func mergeGroup(group []Finding, answered []string) MergedFinding {
-	first := &group[0]
+func linkKey(x, y string) causeKey { return causeKey{link: [2]string{min(x, y), max(x, y)}} }
+
+func (g *causeGroup) merge() MergedFinding {
+	first := &g.ends[0]
 	m := MergedFinding{Finding: *first, Brokers: []string{first.Broker}}
-	if len(group) == 1 {
+	m.Severity = g.listed[0].Severity
+	if len(g.ends)+len(g.heldUp) == 1 {
 		return m
 	}
 	m.Count = 0
 	isSameText := true
-	for i := range group {
-		f := &group[i]
+	for i := range g.ends {
+		f := &g.ends[i]
 		m.Count += f.Count
 		m.AwayMs = max(m.AwayMs, f.AwayMs)
 		m.Brokers = append(m.Brokers, f.Broker)
@@ -131,76 +175,178 @@ func mergeGroup(group []Finding, answered []string) MergedFinding {
 	}
 	m.Brokers = slices.Compact(slices.Sorted(slices.Values(m.Brokers)))
 	switch {
-	case first.Absent != "" && !slices.Contains(answered, first.Absent):
-		m.blameAbsent(group)
-	case first.Absent != "" && first.Part == "bridge":
+	case g.key.absent != "":
+		m.blameAbsent(g)
+		return m
+	case g.key.link[1] != "":
 		m.Brokers = []string{first.Broker}
 	case len(m.Brokers) == 1:
 	case first.Why != "":
 		c := Cause{Count: m.Count, Reason: first.Reason, Text: first.Why}
 		m.Text = c.Sentence(" on " + plural.Of(len(m.Brokers), "broker"))
+		m.Summary = ""
 	case !isSameText:
 		m.Text = "on " + first.Broker + ", for example, " + first.Text
 	}
+	if !m.blameFilling(g) {
+		m.addClause(g.otherFaults())
+	}
+	m.addClause(g.waiting())
 	return m
 }
 
+// blameFilling words the finding for a destination whose backlog has filled a limit. It reports
+// whether the cause is such a destination.
+func (m *MergedFinding) blameFilling(g *causeGroup) bool {
+	at := slices.IndexFunc(g.heldUp, func(f Finding) bool {
+		return f.Limit != "" && f.Broker == m.Broker && m.isBacklogOf(f.WaitsFor.Subject)
+	})
+	if at < 0 {
+		return false
+	}
+	limit, kind := &g.heldUp[at], kindOfLimit(g.heldUp[at].Limit)
+	holder := cmp.Or(kind.Holder, "a limit") + " of " + m.Broker
+	var text string
+	switch isFull := limit.Severity == manage.Critical; {
+	case kind.PerDestination && isFull:
+		text = m.Broker + " has no room for more messages of " + m.Subject
+	case kind.PerDestination:
+		text = m.Broker + " has little room for more messages of " + m.Subject
+	case isFull:
+		text = holder + " is full of " + m.Subject
+	default:
+		text = holder + " is filling with " + m.Subject
+	}
+	m.Details = limit.Text
+	if m.Reason == string(message.NoConsumer) && m.Subscription == "" {
+		m.Text = text + ", which has no consumer"
+	} else {
+		m.Details += "; " + m.Text
+		m.Text = text + ", where " + cmp.Or(m.Summary, m.Text)
+	}
+	m.Finding = Finding{Severity: m.Severity, Broker: m.Broker, Part: limit.Part, Limit: limit.Limit,
+		Reason: limit.Reason, Count: m.Count, Text: m.Text, Commands: m.Commands,
+		WaitsFor: limit.WaitsFor, Fix: joinClauses(m.Fix, "; or ", raising(kind))}
+	return true
+}
+
+// otherFaults returns a clause about the held-up findings that are not about messages, or "".
+func (g *causeGroup) otherFaults() string {
+	var clauses []string
+	for i := range g.heldUp {
+		switch f := &g.heldUp[i]; {
+		case f.WaitsFor.For == ForMember:
+			clauses = append(clauses, f.Text)
+		case f.isFullLimit():
+			clauses = append(clauses, "as a result, "+f.Broker+" has run out of space")
+		}
+	}
+	return strings.Join(firstOf(slices.Compact(clauses), 3), "; ")
+}
+
+// messagesByBroker counts the messages that wait according to some findings. The bridges and the
+// destinations of one broker count the same messages.
+func messagesByBroker(findings []Finding) (byBroker map[string]int64, total int64) {
+	byBroker, ofBridges := map[string]int64{}, map[string]int64{}
+	for i := range findings {
+		switch f := &findings[i]; {
+		case f.Count == 0 || f.isBlocked():
+		case f.Part == DestinationPart:
+			byBroker[f.Broker] += f.Count + f.OmittedCount
+		default:
+			ofBridges[f.Broker] = max(ofBridges[f.Broker], f.Count+f.OmittedCount)
+		}
+	}
+	for broker, n := range ofBridges {
+		byBroker[broker] = max(byBroker[broker], n)
+	}
+	for _, n := range byBroker {
+		total += n
+	}
+	return byBroker, total
+}
+
+// waiting returns a clause about the messages and the sends that are held up, or "".
+func (g *causeGroup) waiting() string {
+	// The text of a bridge counts the messages of its own broker.
+	heldUp := slices.DeleteFunc(slices.Clone(g.heldUp), func(f Finding) bool {
+		return g.ends[0].Part == "bridge" && f.Broker == g.ends[0].Broker && !f.isBlocked()
+	})
+	waiting, blocked := map[string]bool{}, map[string]bool{}
+	atLeast, noun := "", "queue"
+	for i := range heldUp {
+		f := &heldUp[i]
+		if f.Omitted > 0 {
+			atLeast = "at least "
+		}
+		if f.isBlocked() {
+			blocked[f.Subject] = true
+		} else if f.Part == DestinationPart && f.Count > 0 {
+			waiting[f.Subject] = true
+			if !ParseListed(f.Subject).IsQueue() {
+				noun = "destination"
+			}
+		}
+	}
+	var clauses []string
+	if byBroker, count := messagesByBroker(heldUp); len(waiting) > 0 {
+		clauses = append(clauses, atLeast+plural.Of(count, "message")+" of "+
+			plural.Of(len(waiting), noun)+plural.Form(count, " waits on ", " wait on ")+
+			SomeNames(slices.Sorted(maps.Keys(byBroker))))
+	}
+	if len(blocked) > 0 {
+		clauses = append(clauses,
+			"sends to "+atLeast+plural.Of(len(blocked), "destination")+" are blocked")
+	}
+	return strings.Join(clauses, ", and ")
+}
+
 // blameAbsent turns the reports of an absent broker's peers into a finding about that broker.
-func (m *MergedFinding) blameAbsent(reports []Finding) {
-	waiting := map[string]int64{} // The findings of one broker count the same messages.
-	for i := range reports {
-		waiting[reports[i].Broker] = max(waiting[reports[i].Broker], reports[i].Count)
-	}
-	m.Count = 0
-	for _, n := range waiting {
-		m.Count += n
-	}
-	text := m.Absent + " does not answer"
+func (m *MergedFinding) blameAbsent(g *causeGroup) {
+	_, m.Count = messagesByBroker(slices.Concat(g.ends, g.heldUp))
+	summary := m.Absent + " does not answer"
 	if m.AwayMs >= 1000 {
-		text = m.Absent + " has not answered for " +
+		summary = m.Absent + " has not answered for " +
 			inspect.Roughly(time.Duration(m.AwayMs)*time.Millisecond)
 	}
 	if m.Count > 0 {
-		text += ", and " + plural.Of(m.Count, "message") + plural.Form(m.Count, " waits", " wait") +
-			" for it"
+		summary += ", and " + messagesWait(m.Count) + " for it"
 	}
+	summary = joinClauses(summary, "; ", g.otherFaults())
+	text := summary
 	if m.Broker != m.Absent {
 		text += "; " + m.Broker + " reports that " + m.Text
 	}
 	m.Finding = Finding{Severity: m.Severity, Broker: m.Absent, Part: "broker", Reason: m.Reason,
-		Count: m.Count, Text: text, Absent: m.Absent, AwayMs: m.AwayMs,
+		Count: m.Count, Text: text, Summary: summary, Absent: m.Absent, AwayMs: m.AwayMs,
 		Fix: "start " + m.Absent + ", or check its machine and the network to it; if it is gone for" +
 			" good, run hopwire retire " + advice.Argument(m.Absent)}
 	m.Brokers = []string{m.Absent}
 }
 
-// These match the advised commands that refuse to choose among several brokers. The first have the
-// flag --all-brokers.
-var (
-	networkCommand = regexp.MustCompile(
-		`hopwire (retry|purge|resume|pause|move|delete|dead-letters)\b`)
-	brokerCommand = regexp.MustCompile(
-		`hopwire (remove-durable|adopt-durable|connector (start|stop|add|remove))\b`)
-)
+// networkVerbs are the commands that have the flag --all-brokers.
+var networkVerbs = []string{"retry", "purge", "resume", "pause", "move", "delete", "dead-letters",
+	"disconnect"}
 
-// SelectBrokers adds the flags for some brokers to the commands of a fix, unless it names any.
-func SelectBrokers(fix string, brokers []string) string {
-	if strings.Contains(fix, "--all-brokers") || strings.Contains(fix, "--broker") {
-		return fix
+// SelectBrokers adds the flags for some brokers to the commands of a fix, and returns both.
+func SelectBrokers(fix string, commands, brokers []string) (string, []string) {
+	var selected, replacements []string
+	for _, command := range commands {
+		words := strings.SplitN(command, " ", 3) // hopwire, the verb and the arguments
+		if len(words) < 2 {
+			continue
+		}
+		if len(brokers) > 1 && slices.Contains(networkVerbs, words[1]) {
+			words[1] += " --all-brokers"
+		} else {
+			for _, name := range brokers {
+				words[1] += " --broker " + advice.Argument(name)
+			}
+		}
+		selected = append(selected, strings.Join(words, " "))
+		replacements = append(replacements, command, selected[len(selected)-1])
 	}
-	var each strings.Builder
-	for _, name := range brokers {
-		each.WriteString(" --broker " + advice.Argument(name))
-	}
-	all := each.String()
-	if len(brokers) > 1 {
-		all = " --all-brokers"
-	}
-	return addFlags(addFlags(fix, networkCommand, all), brokerCommand, each.String())
-}
-
-func addFlags(fix string, commands *regexp.Regexp, flags string) string {
-	return commands.ReplaceAllStringFunc(fix, func(command string) string { return command + flags })
+	return strings.NewReplacer(replacements...).Replace(fix), selected
 }
 
 // Judge sets the Attention of each broker from the reports.
@@ -220,6 +366,25 @@ func (m *Map) Judge() {
 	}
 	for _, u := range m.Silent {
 		blame(u.Broker)
+	}
+	// A peer that has said why it confirms nothing is not unresponsive.
+	explainSilence := func(flow *Flow, peer string) {
+		r := m.Brokers[index[peer]].Report
+		if flow.Blocked != string(message.RemoteSilent) || r == nil {
+			return
+		}
+		for i := range r.Attention.Findings {
+			if f := &r.Attention.Findings[i]; f.isFullLimit() || (f.isOutage() && f.Reason != "") {
+				flow.Blocked = f.Reason
+				flow.BlockedText = "on " + peer + ", " + f.Text
+				return
+			}
+		}
+	}
+	for i := range m.Bridges {
+		b := &m.Bridges[i]
+		explainSilence(&b.Out, b.To)
+		explainSilence(&b.Back, b.From)
 	}
 	for i := range m.Brokers {
 		b := &m.Brokers[i]

@@ -34,6 +34,11 @@ func TestFindingsAreMergedOnlyIfTheyShareACause(t *testing.T) {
 			want: "0 1 0: [x] x has not answered for 2 minutes; a reports that its bridge is down"},
 		"one link": {findings: []Finding{down("a", "b"), down("b", "a")},
 			want: "0 1 0: [a] its bridge is down"},
+		"a slave and the spare voter": {findings: []Finding{
+			{Severity: manage.Warning, Broker: "a", Part: "store", Text: "m2 is dead", Member: "m2"},
+			{Severity: manage.Warning, Broker: "a", Part: "store", Text: "no voter is spare",
+				WaitsFor: Wait{For: ForMember}}},
+			want: "0 1 0: [a] m2 is dead; no voter is spare"},
 		"two disks": {findings: []Finding{full("a", "1 GiB"), full("b", "2 GiB")},
 			want: "2 0 0: [a] 1 GiB | [b] 2 GiB"},
 		"two subscribers on one broker": {findings: []Finding{offline("a"), offline("a")},
@@ -55,5 +60,14 @@ func TestFindingsAreMergedOnlyIfTheyShareACause(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestTheCommandsOfAnOlderBrokerGetTheirBrokersToo(t *testing.T) {
+	a := &NetworkAttention{Brokers: []string{"a", "b"}}
+	a.Add(Finding{Severity: manage.Notice, Broker: "b", Part: DestinationPart, Subject: "queue://q",
+		Fix: "run hopwire resume q"})
+	if got := MergeByCause(a, true).Findings[0].Fix; got != "run hopwire resume --broker b q" {
+		t.Errorf("the fix is %q", got)
 	}
 }

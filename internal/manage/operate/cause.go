@@ -3,6 +3,7 @@ package operate
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -71,7 +72,12 @@ func weightOf(r *manage.ExplanationRow) int {
 
 // Diagnose returns the main reason why the messages of a destination wait, or nil if none do. It
 // takes the state of the destination on each broker, also on those that do not have it.
-func Diagnose(brokers []Whereabouts) *Cause {
+func Diagnose(brokers []Whereabouts) *Cause { return diagnose(brokers, true) }
+
+// DiagnoseBacklog is Diagnose without the blocked sends, which a backlog may cause.
+func DiagnoseBacklog(brokers []Whereabouts) *Cause { return diagnose(brokers, false) }
+
+func diagnose(brokers []Whereabouts, withSends bool) *Cause {
 	d := diagnosis{byName: map[string]*Whereabouts{}}
 	weight := normal
 	for i := range brokers {
@@ -86,6 +92,9 @@ func Diagnose(brokers []Whereabouts) *Cause {
 		w.Explanation = withValues(w.Explanation)
 		for j := range w.Explanation.Rows {
 			row := &w.Explanation.Rows[j]
+			if row.FlowControl && !withSends {
+				continue
+			}
 			x := weightOf(row)
 			if row.Reason == string(message.ReplayOff) && slices.ContainsFunc(w.Consumers, takesAll) {
 				x = consequence // of that consumer's speed: the messages need not go back
@@ -98,12 +107,38 @@ func Diagnose(brokers []Whereabouts) *Cause {
 	if weight == normal {
 		return nil
 	}
+	d.noteMissingAdvisories()
 	return d.cause()
+}
+
+// noteMissingAdvisories corrects the bridges to brokers without advisories. The accepting half of a
+// duplex bridge cannot tell such a peer from one that has no consumer.
+func (d *diagnosis) noteMissingAdvisories() {
+	for _, w := range d.byName {
+		for i := 0; w.Explanation != nil && i < len(w.Explanation.Ways); i++ {
+			way := &w.Explanation.Ways[i]
+			peer := d.byName[way.Peer]
+			if peer != nil && peer.NoAdvisories && way.Reason == string(message.NoDemand) {
+				way.Reason = string(message.DemandUnseen)
+				way.Text = "advisorySupport is off on " + way.Peer
+			}
+		}
+	}
 }
 
 // cause describes the chosen row.
 func (d *diagnosis) cause() *Cause {
-	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases}
+	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases,
+		Commands: d.row.Commands}
+	if d.row.Peer != "" {
+		c.WaitsFor = Wait{For: ForBridge, Subject: d.row.Peer}
+	}
+	if d.row.Address != "" || d.row.Peer != "" { // The label of a client or a bridge has ids.
+		c.Plain = clauseOf(d.row) + " (" + d.plainHolder() + ")"
+		if d.row.Reason == string(message.InFlight) {
+			c.Plain = joinClauses(c.Plain, "; ", d.row.Remark)
+		}
+	}
 	summary := clauseOf(d.row) + d.holder()
 	if holders, count := d.holdersAlike(); holders > 1 {
 		c.Count = count
@@ -174,6 +209,8 @@ func clauseOf(row *manage.ExplanationRow) string {
 func (c *Cause) Sentence(where string) string {
 	subject, verb := plural.Of(c.Count, "message"), plural.Form(c.Count, "waits", "wait")
 	switch reason := message.Reason(c.Reason); {
+	case c.Withheld:
+		subject, verb = "the messages", "do not arrive"
 	case c.Unseen:
 		subject, verb = "any messages", "stay there"
 	case reason == message.ClockSkew:
@@ -235,7 +272,7 @@ func DiagnoseSilence(brokers []Whereabouts, cutOff []CutOff) *Cause {
 	c := &Cause{Broker: x.Broker, Reason: string(x.Reason), Unseen: true}
 	if x.Reason == message.BridgeDown {
 		c.summarize(d.consumersAre() + "the bridge between " + x.Broker + " and " + x.From + " is down")
-		c.Fix = restoreBridge(x.Broker)
+		c.Fix = restoreBridge(x.Broker, "")
 		return c
 	}
 	c.summarize(d.consumersAre() + "the network connector of " + x.Broker +
@@ -247,9 +284,15 @@ func DiagnoseSilence(brokers []Whereabouts, cutOff []CutOff) *Cause {
 }
 
 // restoreBridge is the fix for a bridge that is down, if it is unknown what has become of the peer.
-func restoreBridge(peer string) string {
-	return "start " + peer + "; if it runs, start the network connector with hopwire connector" +
-		" start, or check the network"
+func restoreBridge(peer, connector string) string {
+	return "start " + peer + "; if it runs, start the network connector with " +
+		startCommand(peer, connector) + ", or check the network"
+}
+
+// startCommand starts a network connector. Its name is "" if it is unknown.
+func startCommand(broker, connector string) string {
+	return "hopwire connector start --broker " + advice.Argument(broker) + " " +
+		advice.Argument(cmp.Or(connector, "NAME"))
 }
 
 // summarize begins the text.
@@ -298,8 +341,18 @@ func (d *diagnosis) holder() string {
 	return " (" + who + ")"
 }
 
+// plainHolder names the client or the bridge of a row without any id.
+func (d *diagnosis) plainHolder() string {
+	if d.row.Peer != "" {
+		return "the bridge to " + d.row.Peer
+	}
+	return "a client at " + d.row.Place()
+}
+
 // consumersAre returns the beginning of a sentence that says where else consumers are, or "".
-func (d *diagnosis) consumersAre() string {
+func (d *diagnosis) consumersAre() string { return d.whereAre("consumers") }
+
+func (d *diagnosis) whereAre(noun string) string {
 	const most = 3
 	names := slices.DeleteFunc(slices.Clone(d.consuming),
 		func(name string) bool { return name == d.at.Broker })
@@ -310,7 +363,7 @@ func (d *diagnosis) consumersAre() string {
 	if len(names) > most {
 		text += fmt.Sprintf(" and %d more", len(names)-most)
 	}
-	return "the consumers are on " + text + ", but "
+	return "the " + noun + " are on " + text + ", but "
 }
 
 // unacknowledged describes a consumer that holds messages.
@@ -334,17 +387,17 @@ func (d *diagnosis) unacknowledged(c *Cause, summary string) {
 // withoutSubscriber finds out why a queue has neither a consumer nor a bridge that subscribes.
 func (d *diagnosis) withoutSubscriber(c *Cause) {
 	x := d.at.Explanation
-	denied := slices.IndexFunc(x.Refused, func(r manage.Refusal) bool {
-		return r.Right == manage.ReadRight && !r.IsBridge
-	})
-	at, way, reached := d.obstacle()
+	denial := d.deniedConsumer()
+	at, way, reached := d.obstacle(d.at)
 	switch name := x.Destination.Name; {
 	case len(d.consuming) == 0 && isDeadLetterQueue(name):
 		c.summarize("they are dead letters, and there is no consumer")
 		queue, _ := message.ParseDestination(name, message.Queue)
 		argument := advice.Argument(inspect.ShortName(queue))
-		c.Fix = "hopwire dead-letters " + argument + " says where they came from and why they failed;" +
-			" hopwire retry " + argument + " sends them back, and hopwire purge deletes them"
+		c.Commands = []string{"hopwire dead-letters " + argument, "hopwire retry " + argument,
+			"hopwire purge " + argument}
+		c.Fix = c.Commands[0] + " says where they came from and why they failed; " + c.Commands[1] +
+			" sends them back, and " + c.Commands[2] + " deletes them"
 	case way != nil && way.Reason == string(message.NotIncluded) && len(d.consuming) == 0 &&
 		d.othersLike(at, way) > 0:
 		// The lists divide the destinations among the peers, so this one may belong to an absent peer.
@@ -354,20 +407,7 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 		c.Fix = "if the consumer's broker is stopped, start it; otherwise add the destination to" +
 			" dynamicallyIncludedDestinations of the connector to that broker"
 	case way != nil:
-		summary, why, fix := describeWay(at, way)
-		c.Reason, c.Fix = way.Reason, fix
-		if len(d.consuming) == 0 && isListed(way) {
-			// The queue may be meant to stay here, and the change would open it to the peer.
-			c.Fix = "connect a consumer; only if the consumers are meant to be on " +
-				cmp.Or(way.Peer, "the peer") + ", " + fix
-		}
-		c.addStep(way.Apply)
-		if way.Reason == string(message.TTLConsumer) {
-			c.addStep("do the same on each other broker whose file you change")
-		}
-		c.summarize(d.consumersAre() + summary)
-		c.addDetails(": ", why)
-		c.addDetails("; ", d.equallyLikely(at, way))
+		d.blameWay(c, at, way, "consumers")
 	case d.consumersAre() != "":
 		c.Reason = string(message.OneWay)
 		c.summarize(d.consumersAre() + "no bridge leads there from " + c.Broker)
@@ -377,11 +417,10 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 			c.summarize(d.consumersAre() + "their demand does not reach " + c.Broker)
 			c.Fix = "raise networkTTL on each network connector of the path, and check its lists"
 		}
-	case denied >= 0:
-		r := &x.Refused[denied]
-		c.Reason, c.Fix = string(message.AccessDenied), r.Releases
-		c.summarize("there is no consumer, and user " + cmp.Or(r.User, "(anonymous)") + " may not " +
-			r.What)
+	case denial != nil:
+		c.Reason, c.Fix = string(message.AccessDenied), denial.Releases
+		c.summarize("there is no consumer, and user " + cmp.Or(denial.User, "(anonymous)") +
+			" may not " + denial.What)
 	case len(x.Advice) > 0:
 		c.summarize("there is no consumer")
 		c.addDetails(": ", x.Advice[0].Text)
@@ -394,16 +433,57 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 	}
 }
 
+// deniedConsumer returns a refusal to let a client consume on any broker, or nil.
+func (d *diagnosis) deniedConsumer() *manage.Refusal {
+	for _, name := range append([]string{d.at.Broker}, slices.Sorted(maps.Keys(d.byName))...) {
+		x := d.byName[name].Explanation
+		for i := 0; x != nil && i < len(x.Refused); i++ {
+			if r := &x.Refused[i]; r.Right == manage.ReadRight && !r.IsBridge {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// blameWay makes a bridge of the broker at the cause. noun is "consumers" or "subscribers".
+func (d *diagnosis) blameWay(c *Cause, at string, way *manage.ExplanationOfWay, noun string) {
+	summary, why, fix := describeWay(at, way)
+	c.Reason, c.Fix = way.Reason, fix
+	if len(d.consuming) == 0 && isListed(way) {
+		// The destination may be meant to stay here, and the change would open it to the peer.
+		c.Fix = "connect a consumer; only if the " + noun + " are meant to be on " +
+			cmp.Or(way.Peer, "the peer") + ", " + fix
+	}
+	c.addStep(way.Apply)
+	switch message.Reason(way.Reason) {
+	case message.TTLConsumer:
+		c.addStep("do the same on each other broker whose file you change")
+	case message.BridgeDown:
+		c.Plain = d.whereAre(noun) + bridgeName(at, way) + " is down"
+		fallthrough
+	case message.DemandUnseen, message.AccessDenied, message.DemandRefused:
+		c.WaitsFor = Wait{For: ForBridge, Broker: at, Subject: way.Peer}
+	}
+	c.summarize(d.whereAre(noun) + summary)
+	c.addDetails(": ", why)
+	c.addDetails("; ", d.equallyLikely(at, way))
+}
+
 func isDeadLetterQueue(name string) bool {
 	d, _ := message.ParseDestination(name, message.Queue)
 	return inspect.IsDeadLetterQueue(d)
 }
 
-// obstacle follows the bridges that would forward the messages if they saw demand. It returns the
-// first other bridge that leads to consumers, or else one that may, and the brokers reached.
-func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached map[string]bool) {
-	reached = map[string]bool{d.at.Broker: true}
-	order := []*Whereabouts{d.at}
+// obstacle follows the bridges that would forward the messages of some brokers if they saw demand.
+// It returns the first other bridge that leads to consumers, or else one that may, and the brokers
+// reached.
+func (d *diagnosis) obstacle(order ...*Whereabouts,
+) (at string, way *manage.ExplanationOfWay, reached map[string]bool) {
+	reached = map[string]bool{}
+	for _, w := range order {
+		reached[w.Broker] = true
+	}
 	for i := 0; i < len(order); i++ {
 		for _, w := range order[i].Explanation.Ways {
 			if w.Reason != string(message.NoDemand) || reached[w.Peer] {
@@ -419,12 +499,17 @@ func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached
 	for _, b := range order {
 		for i := range b.Explanation.Ways {
 			w := &b.Explanation.Ways[i]
-			if x := d.likelihood(w); x > best && !reached[w.Peer] {
+			if x := d.likelihood(w); x > best && (!reached[w.Peer] || d.isShortOf(w)) {
 				best, at, way = x, b.Broker, w
 			}
 		}
 	}
 	return at, way, reached
+}
+
+// isShortOf reports whether a bridge forwards a topic, but not as far as all subscribers.
+func (d *diagnosis) isShortOf(w *manage.ExplanationOfWay) bool {
+	return d.at.Topic != nil && w.Reason == string(message.TTLConsumer)
 }
 
 // equallyLikely returns a clause about the other bridges of a broker that are in the same state as
@@ -460,6 +545,10 @@ func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
 	switch {
 	case reason == message.NoDemand, reason == message.SelfConnect, reason == message.SamePeer:
 		return 0
+	case reason == message.BridgeDown && peer != nil && peer.ConsumerCount > 0:
+		return 7 // without the direct bridge, the others see these consumers as too far away
+	case w.Unused && len(d.consuming) == 0:
+		return 0
 	case reason == message.TTLConsumer, reason == message.AccessDenied:
 		return 6 // the bridge has seen demand
 	case peer != nil && peer.ConsumerCount > 0 && reason != message.OneWay:
@@ -480,23 +569,27 @@ func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
 	return 3
 }
 
+func bridgeName(at string, w *manage.ExplanationOfWay) string {
+	if w.Peer == "" {
+		return "bridge " + w.Bridge + " on " + at
+	}
+	return "the bridge from " + at + " to " + w.Peer
+}
+
 // describeWay says that a bridge of a broker forwards nothing, why if there is more to say, and how
 // to fix that.
 func describeWay(at string, w *manage.ExplanationOfWay) (text, why, fix string) {
 	reason := message.Reason(w.Reason)
-	text, fix = "the bridge from "+at+" to "+w.Peer, reason.Releases()
-	if w.Peer == "" {
-		text = "bridge " + w.Bridge + " on " + at
-	}
+	text, fix = bridgeName(at, w), reason.Releases()
 	switch {
 	case reason == message.OneWay:
 		return "the bridge between " + at + " and " + w.Peer + " only brings messages to " + at, "",
 			"add a <networkConnector> to " + w.Peer + " on " + at + `, or set duplex="true" on that of ` +
 				w.Peer
 	case reason == message.BridgeDown && w.State == bridge.Stopped.String():
-		return text + " is stopped", "", "run hopwire connector start on " + at
+		return text + " is stopped", "", "run " + startCommand(at, w.Connector)
 	case reason == message.BridgeDown && w.State == bridge.Gone.String():
-		return text + " is down", w.Error, restoreBridge(w.Peer)
+		return text + " is down", w.Error, restoreBridge(w.Peer, w.Connector)
 	case reason == message.BridgeDown && w.LoginRefused:
 		return text + " is down (" + w.Error + ")", "",
 			"correct the login of the network connector, or that user on the peer"

@@ -7,7 +7,8 @@ import (
 	"hopwire/internal/manage"
 )
 
-const renewFix = "for a cluster from hopwire init, run hopwire init --renew and hopwire deploy"
+const renewFix = "for the directory of a cluster, run hopwire init --renew DIR and" +
+	" hopwire deploy DIR"
 
 // fileFinding turns one of Status.Warnings, which are about files, into a finding.
 func fileFinding(s *manage.Status, line string) Finding {

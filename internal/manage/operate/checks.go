@@ -186,7 +186,7 @@ func checkOrphans(s *manage.Status) (all []Finding) {
 		if x := &s.Subscriptions[i]; x.Orphaned != "" && isConnected(s, x.Peer) {
 			all = append(all, Finding{Part: "bridge", healthProblem: fmt.Sprintf("no bridge forwards the"+
 				" %s for %s in durable subscription %s of client %s: %s; forward them with hopwire"+
-				" adopt-durable, or delete them with hopwire remove-durable",
+				" adopt-durable CLIENT NAME, or delete them with hopwire remove-durable CLIENT NAME",
 				plural.Of(x.Size, "message"), x.Peer, x.Name, x.ClientID, x.Orphaned)})
 		}
 	}

@@ -9,10 +9,10 @@ import (
 // This file finds the hosts that do not run the newest deployment of their cluster.
 
 const (
-	deployFix = "run hopwire deploy for all hosts; if the last deployment has failed, hopwire" +
-		" deploy --rollback takes it back"
-	editedFix = "take the edit into the cluster's folder with hopwire deploy --fetch, and then" +
-		" deploy; or discard the edit with hopwire deploy --overwrite"
+	deployFix = "run hopwire deploy DIR for all hosts; if the last deployment has failed, hopwire" +
+		" deploy --rollback DIR takes it back"
+	editedFix = "take the edit into the cluster's directory with hopwire deploy --fetch DIR, and then" +
+		" deploy; or discard the edit with hopwire deploy --overwrite DIR"
 )
 
 // deployedHost is a broker or a member that reports a deployment.

@@ -13,6 +13,8 @@ type FailureView struct {
 	Broker  string
 	Reloads bool // the broker applies changed rights without a restart
 	Details bool // the reader may see users and hosts
+	// OneWay has the peers whose bridges bring messages, while no bridge leads back to them.
+	OneWay []manage.ExplanationOfWay
 }
 
 // Findings converts the core's findings. It leaves out those that a limit among ofState explains.
@@ -33,7 +35,8 @@ func (v FailureView) Findings(failing []inspect.Failing, ofState []Finding) (all
 func (v FailureView) finding(x *inspect.Failing) Finding {
 	f := Finding{Severity: manage.SeverityName(x.Severity), Broker: v.Broker, Part: partOf(x.Reason),
 		Reason: string(x.Reason), Text: x.Text, Fix: x.Fix, Subscription: x.Subscription,
-		Covers: x.Covers}
+		Covers: x.Covers, Commands: x.Commands, WaitsFor: waitOfFailure(x),
+		DeniesConsumer: x.DeniesConsumer, Abridged: !v.Details && x.Details != ""}
 	if v.Details {
 		f.Text = x.Sentence()
 	}
@@ -41,11 +44,37 @@ func (v FailureView) finding(x *inspect.Failing) Finding {
 		f.Part = DestinationPart
 		f.Subject = x.Dest.String()
 	}
+	for i := range v.OneWay {
+		if way := &v.OneWay[i]; x.Reason == message.TempGone && way.Peer == x.Peer {
+			text, _, fix := describeWay(v.Broker, way)
+			f.Reason = way.Reason
+			f.Summary = "replies cannot reach their requesters, because " + text
+			f.Text = f.Summary
+			if v.Details {
+				f.Text = joinClauses(f.Summary, ": ", x.Details)
+			}
+			f.Fix = fix
+			f.WaitsFor = Wait{}
+		}
+	}
 	neverReloaded := x.Reason == message.NotScheduled || x.Reason == message.FrameTooBig
 	if neverReloaded || (x.Reason == message.AccessDenied && !v.Reloads) {
 		f.Fix += "; a change in the file takes effect when you " + manage.RestartAdvice(v.Broker)
 	}
 	return f
+}
+
+func waitOfFailure(x *inspect.Failing) Wait {
+	switch {
+	case x.Reason.IsShortage():
+		return Wait{For: ForLimit, Subject: x.Dest.String()}
+	case x.Reason == message.NoConsumer && x.Severity == inspect.Notice && x.Dest.IsTopic():
+		return Wait{For: ForDestination, Subject: x.Dest.String()} // A list may hide its subscriber.
+	case x.Peer == "":
+	case partOf(x.Reason) == "login", x.Reason == message.RemoteDenied, x.Reason == message.TempGone:
+		return Wait{For: ForBridge, Subject: x.Peer}
+	}
+	return Wait{}
 }
 
 // partOf returns the part that a failure concerns unless it has a destination.

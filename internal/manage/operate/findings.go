@@ -78,7 +78,7 @@ func bridgeFindings(s *manage.Status) (all []Finding) {
 		if x.Away {
 			f := Finding{Severity: manage.Warning, Part: "bridge", Subject: x.Peer,
 				Reason: string(message.BridgeDown), Text: "the bridge from " + x.Peer + " is down",
-				Fix: restoreBridge(x.Peer)}
+				Fix: restoreBridge(x.Peer, ""), WaitsFor: Wait{For: ForPeer, Subject: x.Peer}}
 			if x.Hopwire {
 				f.Absent = x.Peer
 				f.AwayMs = x.SinceMs
@@ -94,14 +94,24 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 	peer := cmp.Or(b.Peer, b.LastPeer)
 	flow := flowOf(b)
 	f := Finding{Severity: manage.Warning, Part: "bridge", Subject: cmp.Or(peer, b.Name),
-		Reason: flow.Blocked, Count: b.Backlog}
+		Reason: flow.Blocked, Count: b.Backlog, LoginRefused: b.LoginRefused}
+	awaitsPeer := flow.Blocked == "" || flow.Blocked == string(message.BridgeDown) ||
+		flow.Blocked == string(message.RemoteSilent)
+	if awaitsPeer && peer != "" {
+		f.WaitsFor = Wait{For: ForPeer, Subject: peer}
+	}
 	switch {
 	case b.State == manage.Discovering:
 		return Finding{}
 	case flow.Blocked == string(message.BridgeDown):
-		text, why, fix := describeWay(broker, &manage.ExplanationOfWay{Bridge: b.Name, Peer: peer,
+		way := &manage.ExplanationOfWay{Bridge: b.Name, Connector: b.Name, Peer: peer,
 			Reason: flow.Blocked, State: b.State, Error: b.Error, LoginRefused: b.LoginRefused,
-			RetiredPeer: b.RetiredPeer})
+			RetiredPeer: b.RetiredPeer}
+		text, why, fix := describeWay(broker, way)
+		f.Summary = bridgeName(broker, way) + " is down"
+		if b.LoginRefused {
+			f.Summary += ", because the peer refuses its login"
+		}
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
 		// Only a Hopwire peer that is not retired is known to be away.
@@ -129,10 +139,52 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		return Finding{}
 	}
 	if b.Backlog > 0 {
-		f.Text += "; " + plural.Of(b.Backlog, "message") + plural.Form(b.Backlog, " waits", " wait") +
-			" for it"
+		f.addClause(messagesWait(b.Backlog) + " for it")
 	}
 	return f
+}
+
+func messagesWait(n int64) string {
+	return plural.Of(n, "message") + plural.Form(n, " waits", " wait")
+}
+
+// addClause appends a clause to the text and the summary, unless it is empty.
+func (f *Finding) addClause(clause string) {
+	f.Text = joinClauses(f.Text, "; ", clause)
+	if f.Summary != "" {
+		f.Summary = joinClauses(f.Summary, "; ", clause)
+	}
+}
+
+// NewStore is the finding about a peer that has returned with another store than the one with the
+// given id. In a mesh it is a warning. Elsewhere the peer may have no store; see weighNewStores.
+func NewStore(broker, peer, formerID string, isMesh bool) Finding {
+	f := Finding{Severity: manage.Notice, Broker: broker, Part: "broker", Subject: peer,
+		Text: peer + " has returned with an empty store, and so without the messages that it had",
+		Fix: "if its volume is not mounted, stop " + peer + ", mount the volume and start it again; if" +
+			" the old store is gone for good, run hopwire retire --broker " + advice.Argument(broker) +
+			" " + advice.Argument(formerID)}
+	if isMesh {
+		f.Severity = manage.Warning
+	}
+	return f
+}
+
+func (f *Finding) isNewStore() bool { return f.Part == "broker" && f.Subject != "" }
+
+// weighNewStores makes a warning of each NewStore whose peer is known to have a store.
+func (a *Attention) weighNewStores(m *Map) {
+	for i := range a.Findings {
+		f := &a.Findings[i]
+		hasStore := func(b MapBroker) bool {
+			return b.Name == f.Subject && b.Report != nil && !b.Report.Volatile
+		}
+		if f.isNewStore() && f.Severity == manage.Notice && slices.ContainsFunc(m.Brokers, hasStore) {
+			a.count(Class{Severity: manage.Notice}, -1)
+			a.count(Class{Severity: manage.Warning}, 1)
+			f.Severity = manage.Warning
+		}
+	}
 }
 
 func joinClauses(first, separator, second string) string {

@@ -169,6 +169,11 @@ func (r *Reading) judge(row *manage.Limit, t trend, was limitVerdict, now time.T
 			roughly(sinceRefusalMs) + " ago"
 	}
 	row.Advice = &manage.Advice{Text: text, Fix: r.fix()}
+	row.Commands = r.Commands
+	// A store also needs space for its log and its indexes.
+	if !r.LargestDest.IsZero() && !r.isFilledByOthers() && r.Backlog >= r.ownBytes()/4 {
+		row.FilledBy = r.LargestDest.String()
+	}
 	return v
 }
 
@@ -217,11 +222,16 @@ func (r *Reading) users() string {
 	return "the largest user is " + r.Largest.Name + ", with " + r.amount(r.Largest.Used)
 }
 
-func (r *Reading) fix() string {
-	raise := r.Kind.Raise
-	if raise == "" && r.Kind.Setting != "" {
-		raise = "raise " + r.Kind.Setting
+// raising says how to raise a limit, or returns "" for a fixed one.
+func raising(kind *inspect.LimitKind) string {
+	if kind.Raise == "" && kind.Setting != "" {
+		return "raise " + kind.Setting
 	}
+	return kind.Raise
+}
+
+func (r *Reading) fix() string {
+	raise := raising(r.Kind)
 	if r.Release == "" || (r.isFilledByOthers() && r.Largest.Name == "") {
 		return raise
 	}
@@ -238,10 +248,15 @@ func limitFindings(rows []manage.Limit) (all []Finding) {
 	for _, kind := range inspect.LimitKinds {
 		first := len(all)
 		for _, l := range rows {
-			if l.Name == kind.Name {
-				all = append(all, Finding{Severity: l.Severity, Part: kind.Part, Limit: l.Name,
-					Reason: string(kind.Reason), Text: l.Advice.Text, Fix: l.Advice.Fix})
+			if l.Name != kind.Name {
+				continue
 			}
+			f := Finding{Severity: l.Severity, Part: kind.Part, Limit: l.Name,
+				Reason: string(kind.Reason), Text: l.Advice.Text, Fix: l.Advice.Fix, Commands: l.Commands}
+			if l.FilledBy != "" {
+				f.WaitsFor = Wait{For: ForDestination, Subject: l.FilledBy}
+			}
+			all = append(all, f)
 		}
 		if others := len(all) - first - 1; kind.PerDestination && others > 0 {
 			all = all[:first+1]

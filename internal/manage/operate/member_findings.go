@@ -42,7 +42,7 @@ func groupFindings(g *manage.Group) (all []Finding) {
 			fix = "repair the links and the members that hopwire members names"
 		}
 		add(Finding{Text: "if one more voter fails, the group has no majority and confirms nothing",
-			Fix: fix})
+			Fix: fix, WaitsFor: Wait{For: ForMember}})
 	}
 	return all
 }
@@ -52,14 +52,14 @@ func groupFindings(g *manage.Group) (all []Finding) {
 func MemberFindings(g *manage.Group) (all []Finding) {
 	if g.OtherMaster != "" && g.Master != "" {
 		all = append(all, Finding{
-			Text: g.OtherMaster + " is the master of another group, as after hopwire recover, so clients" +
+			Text: g.OtherMaster + " is the master of another group, as after a recovery, so clients" +
 				" may reach either group",
 			Reason: string(message.TwoGroups), Fix: message.TwoGroups.Releases()})
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
 		if text, fix := CopyTrouble(g, m); text != "" {
-			all = append(all, Finding{Text: m.Address + " " + text, Fix: fix})
+			all = append(all, Finding{Text: m.Address + " " + text, Fix: fix, Member: m.Address})
 		}
 		if m.Role != manage.RoleMaster && m.Condition != manage.MemberOtherData {
 			all = append(all, takeoverFindings(m)...) // the master has its own findings
@@ -153,7 +153,7 @@ func takeoverFindings(m *manage.Member) (all []Finding) {
 	}
 	if m.InvalidFile {
 		add("has a configuration file that does not load, so its next start will fail",
-			"correct the file; hopwire check on that member says where")
+			"correct the file; hopwire check FILE on that member says where")
 	}
 	if m.ClosedPort {
 		add("cannot open a transport connector, so it could not serve all clients",
@@ -162,7 +162,7 @@ func takeoverFindings(m *manage.Member) (all []Finding) {
 	if m.Differs != "" {
 		settings := strings.ReplaceAll(m.Differs, ",", " and ")
 		add("has other "+settings+" than the master, so a failover would change them",
-			"give all members the same files, as hopwire deploy does, and restart those that do"+
+			"give all members the same files, as hopwire deploy DIR does, and restart those that do"+
 				" not reload them")
 	}
 	return all
@@ -227,7 +227,7 @@ func linkFinding(address string, links []manage.MemberLink) Finding {
 		subject = address + " has faulty links to " + strings.Join(others, " and ")
 		place = "of the machine of " + address
 	}
-	f := Finding{Text: subject, Fix: "check the network " + place}
+	f := Finding{Text: subject, Fix: "check the network " + place, Member: address}
 	switch links[0].Fault {
 	case manage.LinkNoLargePackets:
 		f.Text += ": large packets are dropped"

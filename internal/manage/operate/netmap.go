@@ -49,6 +49,10 @@ type MapReport struct {
 	// Machines is that of its Overview. It is empty if the broker withholds it, as it does Console,
 	// or runs 0.6.0 or older.
 	Machines []Machine `json:"machines,omitempty"`
+	// Topics has some of the topics that its clients use.
+	Topics []TopicUse `json:"topics,omitempty"`
+	// Volatile means that the broker has no store. It is false before release 0.9.0.
+	Volatile bool `json:"volatile,omitempty"`
 }
 
 // MapQueue is a queue of a broker on a map.

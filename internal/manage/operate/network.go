@@ -38,6 +38,9 @@ type Location struct {
 	Unanswered  manage.List[Unanswered]  `json:"unanswered"`
 	// Cause is the main reason why messages wait anywhere, or why consumers get none. It may be nil.
 	Cause *Cause `json:"cause,omitempty"`
+	// Backlog is the main reason apart from blocked sends, and Withheld is that of DiagnoseTopic.
+	// Only the asking broker needs them. They may be nil.
+	Backlog, Withheld *Cause `json:"-"`
 }
 
 // Cause says in plain words why messages wait, and what to do about it.
@@ -53,6 +56,13 @@ type Cause struct {
 	// Unseen means that Broker has not answered, so it is unknown whether messages wait there. Count
 	// is then 0.
 	Unseen bool `json:"unseen,omitempty"`
+	// Withheld means that a topic's messages do not wait, but never reach a subscriber. Count is 0.
+	Withheld bool `json:"withheld,omitempty"`
+	// Plain is Text without socket errors and ids, or "" if Text has none.
+	Plain string `json:"plain,omitempty"`
+	// Commands and WaitsFor are those of a Finding.
+	Commands []string `json:"commands,omitempty"`
+	WaitsFor Wait     `json:"waitsFor,omitzero"`
 }
 
 // Whereabouts is the state of a destination on one broker.
@@ -66,6 +76,9 @@ type Whereabouts struct {
 	ConsumerCount int                 `json:"consumerCount"`
 	SizeUnknown   bool                `json:"sizeUnknown,omitempty"`
 	Explanation   *manage.Explanation `json:"explanation,omitempty"`
+	// NoAdvisories means that the broker has advisorySupport="false".
+	NoAdvisories bool      `json:"noAdvisories,omitempty"`
+	Topic        *TopicUse `json:"topic,omitempty"` // nil for a queue, and before release 0.9.0
 }
 
 // Unanswered is a broker whose answer is missing.

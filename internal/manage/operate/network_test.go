@@ -82,7 +82,7 @@ func TestTheCauseComesFromValuesAndForReleasedBrokersFromTheirWording(t *testing
 			}
 			x.Rows = append(x.Rows, manage.ExplanationRow{Reason: "PAUSED"}) // wins only over a lighter row
 			got := Diagnose([]Whereabouts{{Broker: "a", Explanation: &x}})
-			if (Cause{Reason: got.Reason, Details: got.Details, Fix: got.Fix}) != c.want ||
+			if got.Reason != c.want.Reason || got.Details != c.want.Details || got.Fix != c.want.Fix ||
 				!strings.HasPrefix(got.Text, got.Summary) || !strings.HasSuffix(got.Text, got.Details) {
 				t.Errorf("%s: got %+v, want %+v", report, got, c.want)
 			}

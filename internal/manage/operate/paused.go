@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -40,10 +42,11 @@ func PartlyPaused(m *Map, severity string) (findings []Finding) {
 		others := slices.DeleteFunc(slices.Clone(known),
 			func(name string) bool { return slices.Contains(paused, name) })
 		if len(others) > 0 {
+			name := advice.Argument(inspect.ShortName(ParseListed(queue)))
 			findings = append(findings, Finding{Severity: severity, Broker: paused[0],
 				Part: DestinationPart, Subject: queue, Reason: string(message.Paused),
 				Text: "it is paused on " + SomeNames(paused) + ", but not on " + SomeNames(others),
-				Fix:  "run hopwire pause or hopwire resume with --all-brokers"})
+				Fix:  "run hopwire pause --all-brokers " + name + " or hopwire resume --all-brokers " + name})
 		}
 	}
 	return findings

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -8,7 +9,7 @@ import (
 	"hopwire/internal/manage"
 )
 
-// Hopwire 0.2.0 and earlier report some causes only as sentences. This file recovers the values
+// Earlier releases report some causes only as sentences. This file recovers the values
 // from the wording of those releases, which cannot change. Nothing else may match on our sentences.
 
 // WaitsForMaster reports whether a broker is a slave that would take over from its master.
@@ -19,6 +20,18 @@ func WaitsForMaster(s *manage.Status) bool {
 	return s.WaitKind == manage.WaitsForMaster
 }
 
+// releasedCommand matches the beginning of a command that needs a broker, and has none.
+var releasedCommand = regexp.MustCompile(`hopwire (retry|purge|resume|pause|move|delete|` +
+	`dead-letters|remove-durable|adopt-durable|connector (start|stop|add|remove))\b`)
+
+// commandsOfReleased stands in for the Commands that Hopwire 0.8.0 and earlier do not report.
+func commandsOfReleased(fix string) []string {
+	if strings.Contains(fix, "--all-brokers") || strings.Contains(fix, "--broker") {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(releasedCommand.FindAllString(fix, -1))))
+}
+
 // withValues returns a copy of an explanation that has the fields which a released broker omits.
 func withValues(original *manage.Explanation) *manage.Explanation {
 	x := *original
@@ -26,6 +39,9 @@ func withValues(original *manage.Explanation) *manage.Explanation {
 	for i := range x.Rows {
 		r := &x.Rows[i]
 		r.FlowControl = r.FlowControl || r.Who == "sends blocked by flow control"
+		if len(r.Commands) == 0 {
+			r.Commands = commandsOfReleased(r.Releases)
+		}
 		if r.Fix == "" {
 			_, r.Fix, _ = strings.Cut(r.Remark, "to let messages return to it, ")
 		}

@@ -125,7 +125,10 @@ func (r *Result) Location(destination string) *operate.Location {
 			}
 		}
 	}
-	l.Cause = operate.Diagnose(slices.Concat(l.Brokers, absent))
+	all := slices.Concat(l.Brokers, absent)
+	l.Backlog = operate.DiagnoseBacklog(all)
+	l.Withheld = operate.DiagnoseTopic(all)
+	l.Cause = cmp.Or(operate.Diagnose(all), l.Withheld)
 	if l.Cause == nil {
 		l.Cause = operate.DiagnoseSilence(l.Brokers, r.cutOff())
 	}

@@ -139,10 +139,17 @@ func namesIn(r *Report) (names []string) {
 		if paused := r.View.Report.Paused; paused != nil {
 			names = append(names, paused.Names...)
 		}
+		for _, topic := range r.View.Report.Topics {
+			names = append(names, topic.Name)
+		}
 		if a := r.View.Report.Attention; a != nil {
 			for i := range a.Findings {
-				if f := &a.Findings[i]; f.Part == operate.DestinationPart {
+				f := &a.Findings[i]
+				if f.Part == operate.DestinationPart {
 					names = append(names, f.Subject)
+				}
+				if waitsForDestination(f) {
+					names = append(names, f.WaitsFor.Subject)
 				}
 			}
 		}
@@ -184,8 +191,10 @@ func redactView(v *operate.View, permitted map[string]bool) {
 		for i := range m.Problems {
 			m.Problems[i].Text = "hopwire health on that broker has the details"
 		}
+		m.Topics = slices.DeleteFunc(m.Topics,
+			func(u operate.TopicUse) bool { return !permitted[u.Name] })
 		if m.Attention != nil {
-			redactFindings(m.Attention, permitted)
+			redactFindings(m.Attention, permitted, v.Ends)
 		}
 		if m.Deployment != nil {
 			m.Deployment.Author = ""
@@ -205,15 +214,31 @@ func redactView(v *operate.View, permitted map[string]bool) {
 	}
 }
 
-func redactFindings(a *operate.Attention, permitted map[string]bool) {
+func waitsForDestination(f *operate.Finding) bool {
+	return f.WaitsFor.For == operate.ForDestination || f.WaitsFor.For == operate.ForLimit
+}
+
+// redactFindings keeps the names of the peers, which the ends reveal anyway.
+func redactFindings(a *operate.Attention, permitted map[string]bool, ends []operate.End) {
+	isPeer := func(name string) bool {
+		return slices.ContainsFunc(ends,
+			func(e operate.End) bool { return e.Peer == name && e.Kind != operate.NeverReached })
+	}
+	keep := func(name string, isDestination bool) string {
+		if (isDestination && permitted[name]) || (!isDestination && isPeer(name)) {
+			return name
+		}
+		return ""
+	}
 	for i := range a.Findings {
 		f := &a.Findings[i]
-		if f.Part != operate.DestinationPart || !permitted[f.Subject] {
-			f.Subject = ""
-			f.Unconsumed = false
-		}
+		f.Subject = keep(f.Subject, f.Part == operate.DestinationPart)
+		f.WaitsFor.Subject = keep(f.WaitsFor.Subject, waitsForDestination(f))
 		*f = operate.Finding{Severity: f.Severity, Broker: f.Broker, Part: f.Part, Subject: f.Subject,
-			Reason: f.Reason, Limit: f.Limit, Count: f.Count, Unconsumed: f.Unconsumed}
+			Reason: f.Reason, Limit: f.Limit, Count: f.Count, Unconsumed: f.Unconsumed && f.Subject != "",
+			WaitsFor: f.WaitsFor, Omitted: f.Omitted, OmittedCount: f.OmittedCount,
+			Absent: keep(f.Absent, false), AwayMs: f.AwayMs, LoginRefused: f.LoginRefused,
+			DeniesConsumer: f.DeniesConsumer && f.Subject != ""}
 		f.Text = cmp.Or(message.Reason(f.Reason).Words(), "this broker may not learn the cause")
 		f.Fix = "hopwire explain on that broker has the details"
 	}
@@ -233,6 +258,7 @@ func redactExplanation(x *manage.Explanation) {
 		switch row := &x.Rows[i]; message.Reason(row.Reason) {
 		case message.StoreFull, message.DestinationFull: // its fix names what fills the store
 			row.Releases = message.Reason(row.Reason).Releases()
+			row.Commands = nil
 		case message.SelectorNoMatch: // its remark may quote a property
 			if row.Address != "" {
 				row.Remark = ""
@@ -247,6 +273,7 @@ func redactExplanation(x *manage.Explanation) {
 	for i := range x.Ways {
 		w := &x.Ways[i]
 		w.Bridge, w.Error, w.Apply = "to "+w.Peer, "", ""
+		w.Connector = ""
 		if w.Peer == "" {
 			w.Bridge = "that has never been connected"
 		}

@@ -40,7 +40,7 @@ func (o *order) Explain(c *queue.Cursor, e *queue.Entry) (remark, remedy string)
 		return "the message group goes to " + broker, ""
 	case forPause:
 		return "an earlier message of the group is on " + broker + ", where the queue is paused",
-			"run hopwire resume for this queue on " + broker
+			"run hopwire resume QUEUE on " + broker
 	case forStop:
 		return broker + " was stopped with earlier messages of the group",
 			"start " + broker + ", retire it, or wait for networkGroupStopWait to pass"

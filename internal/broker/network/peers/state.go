@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
@@ -40,6 +41,9 @@ type row struct {
 	id       message.BrokerID
 	links    int
 	isStored bool // it has a rowRecord in the store
+	// isFirstSeen is false for a peer that has returned after its retirement.
+	isFirstSeen bool
+	emptiedAt   time.Time // see network.KnownPeer
 }
 
 // rowRecord is the stored part of a row. A peer that comes and goes within reviewEvery has none.
@@ -72,6 +76,9 @@ func (r *row) snapshot() network.KnownPeer {
 	p := network.KnownPeer{ID: r.id, Name: r.Name, State: r.state(), Cause: r.Cause}
 	if p.State == network.PeerAway {
 		p.AwaySince = time.UnixMilli(r.AwaySince)
+	}
+	if r.Cause == network.Replaced {
+		p.EmptiedAt = r.emptiedAt
 	}
 	return p
 }
@@ -195,6 +202,9 @@ func (d *Directory) ChannelOpened(peer message.BrokerID, name string, isTrusted 
 	if r == nil {
 		return
 	}
+	if isNew {
+		r.isFirstSeen = !r.IsPeer
+	}
 	if isNew || r.Name != name {
 		d.setName(r, name)
 		d.putRecord(namePrefix+string(peer), []byte(name))
@@ -232,7 +242,7 @@ func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrust
 		}
 	case earlier.Cause == network.Removed:
 	case isTrusted:
-		d.replace(earlier)
+		d.replace(earlier, peer)
 		// At once, so that what was kept for it is settled before its successor says anything.
 		d.Retired.Notify(earlier.snapshot())
 	case d.rt.Roaming: // the other's subscriptions would be adopted, and no start would wait for it
@@ -243,13 +253,21 @@ func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrust
 
 // replace retires a peer that has a successor, and forgets its own predecessors: a broker without a
 // store has a new id at each start.
-func (d *Directory) replace(old *row) {
+func (d *Directory) replace(old *row, successor message.BrokerID) {
 	for _, r := range d.sortedRows() {
 		if r != old && r.Name == old.Name && r.Cause == network.Replaced {
 			d.forget(r)
 		}
 	}
 	d.markRetired(old, network.Replaced)
+	old.emptiedAt = time.Time{}
+	// Many brokers have ActiveMQ's default name, so that name proves nothing.
+	if r := d.rows[successor]; r != nil && r.isFirstSeen && old.Name != "localhost" {
+		old.emptiedAt = time.UnixMilli(d.rt.Wall())
+		d.rt.Emit(event.Event{Kind: event.PeerEmptied, Peer: old.Name, Of: old.Name,
+			Text: old.Name + " has returned with an empty store; if its volume is not mounted, stop it" +
+				" and mount the volume"})
+	}
 }
 
 // ChannelClosed records the end of a link that ChannelOpened has reported.
@@ -270,7 +288,7 @@ func (d *Directory) ChannelClosed(peer message.BrokerID) {
 		d.retire(r, network.Removed)
 	case d.rt.Roaming && d.State(successor) == network.PeerLinked:
 		// With roamingClients, brokers have different names. Elsewhere many are called localhost.
-		d.replace(r)
+		d.replace(r, successor)
 		d.notifyRetired(r)
 	default:
 		d.reviewLater()
