@@ -1,16 +1,15 @@
 # The measurements, which the Makefile includes. docs/contributing/measuring.md has their options.
 
-.PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-jmx \
-	bench-patterns bench-peers bench-stored bench-chart bench-micro scale shops fleet \
-	clients sizing bench-mesh bench-relay bench-duplicates bench-ids bench-floor deps-bench
+.PHONY: profile bench bench-manual bench-patterns bench-peers bench-stored bench-chart bench-micro \
+	bench-mesh scale deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
 measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/$(table)' \
-	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
-table = out/$(or $(OUT),$@).md
+	-rounds $(or $(ROUNDS),$(rounds.$(TABLE)),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
+table = out/$(or $(OUT),$@$(TABLE:%=-%)).md
 
 # Renews the CPU profile with which releases and benchmarks are compiled.
 profile:
@@ -21,14 +20,27 @@ profile:
 	cd out && go tool pprof -proto -symbolize=none hopwire profiles/* >release.pgo
 	mv out/release.pgo $(pgo)
 
+# The tables of make bench TABLE=NAME, each with the end of its test's name and that test's flags.
+table.           = Targets -rows '$(ROWS)' -backlog $(or $(BACKLOG),100000)
+table.backlog    = Targets -rows backlog -backlog $(or $(BACKLOG),1000000)
+table.duplicates = DuplicateWindow
+table.floor      = Floor
+table.ids        = ManyIDs -backlog $(or $(BACKLOG),10000000)
+table.jmx        = JMX
+table.relay      = Relay
+table.scaling    = Scaling -rows '$(ROWS)'
+table.spans      = Spans
+rounds.duplicates = 20
+rounds.floor      = 5
+rounds.ids        = 10
+rounds.spans      = 40
+chosen = $(or $(table.$(TABLE)),$(error there is no TABLE=$(TABLE); see docs/contributing/measuring.md))
+
 # BASE names another hopwire binary, which then stands in ActiveMQ's place.
 bench: export HOPWIRE_BASE = $(abspath $(BASE))
 bench:
-	@$(call measure,Targets,-rows '$(ROWS)' -backlog $(or $(BACKLOG),100000))
-
-bench-backlog:
-	@$(call measure,Targets,-rows backlog -backlog $(or $(BACKLOG),1000000))
-	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
+	@$(call measure,$(firstword $(chosen)),$(wordlist 2,$(words $(chosen)),$(chosen)))
+	$(if $(filter backlog,$(TABLE)),BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile)
 
 # The figures of docs/reference/benchmarks.md. Row 92 has no peers, because ActiveMQ runs out of memory.
 # Rows 1 and 9 are last, because that step fails if a peer syncs less often than it confirms.
@@ -36,18 +48,14 @@ bench-manual: ROUNDS ?= 5
 bench-manual:
 	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=3,5,6,7,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70,mysql
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
-	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
+	$(MAKE) bench TABLE=scaling ROUNDS=$(ROUNDS) ROWS=devices
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
-	$(MAKE) bench-floor ROUNDS=$(ROUNDS)
+	$(MAKE) bench TABLE=floor ROUNDS=$(ROUNDS)
 	$(MAKE) bench-stored ROUNDS=1 ROWS=90,91 BACKLOG=500000 MEASURE=20s
 	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
 	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
 	cat out/bench.md $(patsubst %,out/bench-%.md,peers floor protocols scaling replicated stored large behind) >out/$@.md
-
-# Compares a client of a slave with one of the master. 10,000 idle clients need 23,000 open files.
-bench-relay:
-	@$(call measure,Relay)
 
 # Measures how many machines' load a mesh carries, and draws out/bench-mesh.svg. ROWS selects sizes
 # and loads, as in 12,mix. PEERS=none leaves ActiveMQ out. DOCS=1 renews the benchmarks page.
@@ -58,29 +66,6 @@ bench-mesh:
 # Draws the charts in docs/images from the tables of docs/reference/benchmarks.md.
 bench-chart:
 	go test -C test/bench -run '^TestTheCharts' -count 1 -chart
-
-# ROWS=devices measures only the MQTT devices.
-bench-scaling:
-	@$(call measure,Scaling,-rows '$(ROWS)')
-
-# What OpenTelemetry's spans cost at 1 % sampling.
-bench-spans: ROUNDS ?= 40
-bench-spans:
-	@$(call measure,Spans)
-
-bench-duplicates: ROUNDS ?= 20
-bench-duplicates:
-	@$(call measure,DuplicateWindow)
-
-bench-ids: ROUNDS ?= 10
-bench-ids:
-	@$(call measure,ManyIDs,-backlog $(or $(BACKLOG),10000000))
-
-bench-jmx:
-	@$(call measure,JMX)
-
-bench-management:
-	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
 
 # PEERS selects the columns, such as "nats,artemis". BASE names another hopwire binary, which gets one too.
 # ROWS=protocols compares Hopwire's protocols with core NATS and with each other.
@@ -100,12 +85,6 @@ bench-patterns: MEASURE ?= 5s
 bench-patterns:
 	@$(call measure,Patterns,-rows '$(ROWS)' -peers '$(PEERS)' -setups '$(SETUPS)')
 
-# Waiting senders beside a program that only reads, writes and syncs. BASE names another hopwire binary.
-bench-floor: export HOPWIRE_BASE = $(abspath $(BASE))
-bench-floor: ROUNDS ?= 5
-bench-floor:
-	@$(call measure,Floor)
-
 # PEERS selects among activemq and artemis. BACKLOG=10000000 makes the backlogs of large bodies 20 GB.
 bench-stored: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-stored: MEASURE ?= 60s
@@ -119,23 +98,16 @@ bench-micro:
 		-count $(or $(ROUNDS),6) $(or $(PACKAGES),$(micro)) >out/$@.txt || { cat out/$@.txt; exit 1; }
 	$(cache)/bin/benchstat $(BASE) out/$@.txt
 
-# FLAGS are those of test/scale, such as -stay.
-scale: shops fleet clients
+# The cases of make scale CASE=NAME, written like the tables. FLAGS are those of test/scale, such as -stay.
+case.shops   = Shops -spokes $(or $(SPOKES),1000)
+case.fleet   = Fleet -devices $(or $(DEVICES),15000)
+case.clients = RoamingClients -clients $(or $(CLIENTS),15000)
+case.sizing  = OneBroker
+case = $(or $(case.$(1)),$(error there is no CASE=$(1); see test/scale/doc.go))
 
-shops:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureShops$$' \
-		-spokes $(or $(SPOKES),1000) $(FLAGS)
-
-fleet:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureFleet$$' \
-		-devices $(or $(DEVICES),15000) $(FLAGS)
-
-clients:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureRoamingClients$$' \
-		-clients $(or $(CLIENTS),15000) $(FLAGS)
-
-sizing:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
+scale:
+	$(foreach name,$(or $(CASE),shops fleet clients),HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 \
+		-run '^TestMeasure$(firstword $(call case,$(name)))$$' $(wordlist 2,3,$(call case,$(name))) $(FLAGS) &&) true
 
 deps-bench:
 	scripts/deps.sh bench

@@ -1,10 +1,10 @@
 package bench
 
 import (
-	"bytes"
 	"crypto/tls"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"strconv"
@@ -81,6 +81,28 @@ func (b budget) String() string {
 		return b.scheme
 	}
 	return fmt.Sprintf("openwire over %d bridges", b.hops)
+}
+
+// observed is a Hopwire broker that serves HTTP.
+type observed struct {
+	*broker.Broker
+	url string
+}
+
+// observe starts a broker with these options.
+func (l *lab) observe(o broker.Options) observed {
+	address := fmt.Sprint("127.0.0.1:", broker.FreePort(l.t))
+	o.Flags = []string{"--http", address}
+	return observed{broker.Start(l.t, broker.Hopwire, o), "http://" + address}
+}
+
+func (l *lab) metricsOf(b observed) []byte {
+	request, err := http.NewRequestWithContext(l.step(), http.MethodGet, b.url+"/metrics", nil)
+	must.OK(l.t, err)
+	answer, err := http.DefaultClient.Do(request)
+	must.OK(l.t, err)
+	defer answer.Body.Close()
+	return must.Get(io.ReadAll(answer.Body))(l.t)
 }
 
 // counted is a chain of brokers whose work is counted.
@@ -163,9 +185,7 @@ func (l *lab) ioCounter(name string, pids []int) (sum float64) {
 // total returns the brokers' counts since their start.
 func (c counted) total() (t cost) {
 	for _, b := range c.way {
-		var metrics bytes.Buffer
-		must.OK(c.l.t, b.fetch(c.l.step(), "/metrics", "", &metrics))
-		t.allocations += c.l.sum(metrics.Bytes(), "go_memstats_mallocs_total")
+		t.allocations += c.l.sum(c.l.metricsOf(b), "go_memstats_mallocs_total")
 		t.calls += c.l.ioCounter("sysc[rw]", []int{b.PID()})
 	}
 	return t

@@ -26,7 +26,7 @@ var floorPeer = peer{name: "floor", protocol: load.Floor, persistent: true,
 	}}
 
 func TestServeFloor(t *testing.T) {
-	need.Request(t, *floorFlag != "", "make bench-floor")
+	need.Request(t, *floorFlag != "", "make bench TABLE=floor")
 	addr, err := os.ReadFile(*floorFlag)
 	must.OK(t, err)
 	l, err := net.Listen("tcp", string(addr))

@@ -11,6 +11,8 @@ import (
 	"hopwire/test/kit/must"
 )
 
+var scrapeCPU = quantity{"CPU", "ms"}
+
 // TestMeasureJMX compares the broker's CPU time for a scrape over JMX with ActiveMQ's. The scrape
 // reads all attributes of all queues, or of their consumers. Each queue has one consumer, which
 // holds one message.
@@ -46,12 +48,12 @@ func TestMeasureJMX(t *testing.T) {
 						t.Fatalf("%s has %d %s", urls[i], beans, kind[0])
 					}
 					used := load.CPU(b.PID()) - before
-					all[i] = append(all[i], figures{answerTime: used.Seconds() * 1e3})
+					all[i] = append(all[i], figures{scrapeCPU: used.Seconds() * 1e3})
 				}
 			}
 			l.cells(fmt.Sprint(queues, " ", kind[0]),
-				answerTime.show(all[0][warmUps:].median(answerTime)),
-				answerTime.show(all[1][warmUps:].median(answerTime)))
+				scrapeCPU.show(all[0][warmUps:].median(scrapeCPU)),
+				scrapeCPU.show(all[1][warmUps:].median(scrapeCPU)))
 		}
 	}
 }

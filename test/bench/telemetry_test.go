@@ -1,7 +1,9 @@
 package bench
 
 import (
+	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -67,4 +69,43 @@ func TestMeasureSpans(t *testing.T) {
 	if received.Load() == 0 {
 		t.Error("the collector got no span")
 	}
+}
+
+// compareCPU runs a load on two brokers in turn, and prints a row with the CPU time of both. next
+// returns the brokers for a round.
+func (l *lab) compareCPU(title string, o load.Options, next func(round int) [2]*broker.Broker) {
+	l.compareRuns(title, next, func(b *broker.Broker) figures { return l.run(o, b) })
+}
+
+// compareRuns is compareCPU for any way to run a load.
+func (l *lab) compareRuns(title string, next func(round int) [2]*broker.Broker,
+	run func(*broker.Broker) figures) {
+	var without, with samples
+	var changes []float64
+	for round := range l.rounds {
+		pair := next(round)
+		var f [2]figures
+		for _, i := range []int{round % 2, 1 - round%2} {
+			f[i] = run(pair[i])
+		}
+		without, with = append(without, f[0]), append(with, f[1])
+		changes = append(changes, math.Log(f[1][cpu]/f[0][cpu]))
+	}
+	mean, margin := meanOf(changes) // of the logarithms
+	change := 100 * math.Expm1(mean)
+	margin *= 100 + change
+	l.cells(title, cpu.show(without.median(cpu)),
+		fmt.Sprintf("%s (mean of the pairs %+.1f ± %.1f %%)", cpu.show(with.median(cpu)), change, margin))
+}
+
+// meanOf returns a mean, and twice its standard error.
+func meanOf(values []float64) (mean, margin float64) {
+	n, squares := float64(len(values)), 0.0
+	for _, v := range values {
+		mean += v / n
+	}
+	for _, v := range values {
+		squares += (v - mean) * (v - mean)
+	}
+	return mean, 2 * math.Sqrt(squares/(n-1)/n)
 }

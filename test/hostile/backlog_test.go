@@ -22,7 +22,7 @@ const (
 func TestABacklogIsReopenedAtOnceAndDrainedInLittleMemory(t *testing.T) {
 	need.Idle(t)
 	count, err := strconv.Atoi(os.Getenv("BACKLOG"))
-	need.Request(t, err == nil && count > 0, "BACKLOG=1000000, as make bench-backlog sets it")
+	need.Request(t, err == nil && count > 0, "BACKLOG=1000000, as make bench TABLE=backlog sets it")
 	ctx, cancel := context.WithTimeout(context.Background(), backlogWait)
 	defer cancel()
 	p := newProcess(t, setup{})

@@ -6,5 +6,5 @@
 // Tests that limit how long something may take call need.Idle.
 //
 // Run the tests with -v to see their measurements. One test fills a queue with BACKLOG messages of
-// 1 KiB, and is skipped unless that variable is set, as by `make bench-backlog`.
+// 1 KiB, and is skipped unless that variable is set, as by `make bench TABLE=backlog`.
 package hostile

@@ -4,9 +4,10 @@
 // The comparison is apidiff's. On its own, apidiff does not look into a type that a public package
 // aliases from an internal one, and it reports the move of such a type as a break. So both versions
 // are first flattened into a listing: a single Go file that declares the public packages and every
-// internal type that they expose. The listing of each release is committed in released/.
+// internal type that they expose. The listing of the last release is committed in released/. That
+// release has passed the same check, so its API contains those of all earlier releases.
 //
-// To record a new release, run this in tools/apicheck:
+// To record a new release, delete that listing and run this in tools/apicheck:
 //
 //	go run . -write NAME -root CHECKOUT_OF_THE_RELEASE
 package main
