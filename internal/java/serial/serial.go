@@ -13,7 +13,8 @@ import "slices"
 //   - bool, int8, int16, uint16, int32, int64, float32 or float64, which stand for the primitive
 //     types and, where an object is expected, for their boxes;
 //   - *Object, *Array, or []byte for an array of bytes;
-//   - a Block, but only in Object.Extra.
+//   - a Block, but only in Object.Extra;
+//   - an Encoded, but only as the one object of a stream.
 type Value any
 
 // Block is primitive data that a class has written itself.

@@ -2,6 +2,7 @@ package serial
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -23,6 +24,19 @@ func NewWriter(out *bufio.Writer) *Writer {
 	w := &Writer{out: out, classes: map[string]uint32{}, objects: map[*Object]uint32{}}
 	w.put(append(w.buffer(), header...))
 	return w
+}
+
+// Encoded is an object that has been written once, for many streams. Its references are valid only
+// in a stream that has no other object.
+type Encoded []byte
+
+// Encode writes an object in advance.
+func Encode(v Value) Encoded {
+	var stream bytes.Buffer
+	out := bufio.NewWriter(&stream)
+	NewWriter(out).Write(v)
+	_ = out.Flush() // a buffer takes everything
+	return stream.Bytes()[len(header):]
 }
 
 func (w *Writer) buffer() []byte { return w.out.AvailableBuffer() }
@@ -52,6 +66,8 @@ func (w *Writer) Write(v Value) {
 		} else {
 			w.put(appendPrimitive(append(w.buffer(), tagLongBlock), int32(len(v))))
 		}
+		w.put(v)
+	case Encoded:
 		w.put(v)
 	case []byte:
 		w.beginArray("[B", len(v))

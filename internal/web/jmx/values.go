@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -32,8 +33,19 @@ func convertAll[T any](elements []T, convert func(T) serial.Value) []serial.Valu
 	return values
 }
 
+// infos has a serial.Encoded for each *mbean.Class, because a scrape asks for each MBean's info.
+var infos sync.Map
+
 // infoOf returns the MBeanInfo of an MBean.
-func infoOf(b mbean.Bean) *serial.Object {
+func infoOf(b mbean.Bean) serial.Value {
+	info, isKnown := infos.Load(b.Class)
+	if !isKnown {
+		info, _ = infos.LoadOrStore(b.Class, serial.Encode(describe(b)))
+	}
+	return info
+}
+
+func describe(b mbean.Bean) *serial.Object {
 	const unknownImpact = 3
 	attributes := convertAll(b.Class.Attributes, func(a mbean.Attribute) serial.Value {
 		return serial.New(attributeInfo, a.Name, a.Name, a.JavaType == "boolean", true, a.Writable(),
