@@ -63,7 +63,8 @@ func (m controlSubject) CreateDurable(ctx context.Context, clientID, name, topic
 		return refusal // the client's error names an address that the connection has not used
 	}
 	if err == nil {
-		m.logSend(ctx, "topic://"+topic, "durable subscription "+clientID+":"+name+" created")
+		m.log.Info("durable subscription created", "clientId", clientID, "name", name,
+			"destination", "topic://"+topic, "by", manage.Operator(ctx))
 	}
 	return err
 }
