@@ -41,6 +41,24 @@ func TestANewDurableSubscriberBehindABusyLinkGetsTheNextPublication(t *testing.T
 	}
 }
 
+func TestALargeMessageGetsAsManyBytesOfASlowLinkAsABacklog(t *testing.T) {
+	const largeBytes, smallBytes = 300_000, 12_000
+	a, b, d, _ := busyPair(t)
+	onA, onB := d.Connect(a.URL()), d.Connect(b.URL())
+	backlog, large := onA.Consumer("queue://orders"), onA.Consumer("queue://large")
+	b.WaitConsumers("orders", 1, wait.Timeout)
+	b.WaitConsumers("large", 1, wait.Timeout)
+	onB.Send("queue://orders", 200, strings.Repeat("x", smallBytes))
+	onB.Send("queue://large", 1, strings.Repeat("x", largeBytes))
+	before := backlog.Count()
+	large.Wait(1, wait.Timeout)
+	passed := (backlog.Count() - before) * smallBytes
+	if passed < largeBytes/2 || passed > 2*largeBytes {
+		t.Errorf("%d bytes of the backlog have crossed beside %d", passed, largeBytes)
+	}
+	t.Log(passed, "bytes of the backlog")
+}
+
 func TestABusyLinkLetsNoRepeatPassAndMarksNoNewMessage(t *testing.T) {
 	a, b, d, saturate := busyPair(t)
 	onA, onB := d.Connect(a.URL()), d.Connect(b.URL())
