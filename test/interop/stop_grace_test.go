@@ -41,6 +41,23 @@ func stopDuringAJob(t *testing.T, connectors ...broker.Connector) {
 
 func TestAMasterServesOtherClientsWhileOneUsesItsGracePeriod(t *testing.T) {
 	t.Parallel()
+	t.Run("transfer", func(t *testing.T) {
+		switchDuringAJob(t, "handing over", func(master *broker.Broker) error {
+			_, err := master.Members("transfer")
+			return err
+		})
+	})
+	t.Run("stop", func(t *testing.T) {
+		switchDuringAJob(t, "msg=stopping", func(master *broker.Broker) error {
+			master.Stop()
+			return nil
+		})
+	})
+}
+
+// switchDuringAJob calls leave, with which the master logs a text and gives up its role.
+func switchDuringAJob(t *testing.T, logged string, leave func(master *broker.Broker) error) {
+	t.Parallel()
 	members := broker.StartRelayingGroup(t, broker.Options{Name: "group",
 		Attributes: `stopGracePeriod="600000"`})
 	address := must.Get(membership.View(t.Context(), members[0]))(t).Master
@@ -52,22 +69,19 @@ func TestAMasterServesOtherClientsWhileOneUsesItsGracePeriod(t *testing.T) {
 	held := holder.Session(jms.Client).Consumer(jms.ConsumerOptions{Dest: "queue://held"})
 	held.Wait(1, wait.Timeout)
 
-	transferred := make(chan error)
-	go func() {
-		_, err := master.Members("transfer")
-		transferred <- err
-	}()
-	wait.For(t, wait.Timeout, "the transfer to begin", func() (string, bool) {
-		return master.Log(5), master.LogHas("handing over")
+	hasLeft := make(chan error)
+	go func() { hasLeft <- leave(master) }()
+	wait.For(t, wait.Timeout, "the switch to begin", func() (string, bool) {
+		return master.Log(5), master.LogHas(logged)
 	})
 	other := d.Connect(master.URL())
 	other.Send("queue://other", 100, "m{}")
 	other.Consumer("queue://other").Wait(100, wait.Timeout)
 
 	must.OK(t, held.Ack())
-	must.OK(t, <-transferred)
+	must.OK(t, <-hasLeft)
 	successor := members[slices.IndexFunc(members, func(b *broker.Broker) bool { return b != master })]
 	if left := d.Connect("failover:("+successor.URL()+")").Browse("queue://held", ""); len(left) > 0 {
-		t.Errorf("the job is back after the transfer: %v", left)
+		t.Errorf("the job is back after the switch: %v", left)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A link takes only a few messages at a time (Link.MayForward), so its subscriptions compete.
-// When there is room again, the subscription that has had the smallest share goes first (shares.go).
+// When there is room again, the subscription with the smallest share goes first (shares.go).
 // Backlogs thus get equal numbers of bytes, and a reply or a message of a quiet queue goes before
 // all backlogs. Related topic subscriptions are the exception; see topic_order.go.
 //

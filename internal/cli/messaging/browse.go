@@ -368,8 +368,9 @@ func quoteIfUnclear(text string) string {
 	return text
 }
 
-// formatBytes formats a body in hexadecimal. It shows the text of an AMQP string, and after a search
-// the text that was searched: most bodies from MQTT, STOMP and AMQP are text in a bytes message.
+// formatBytes formats a body in hexadecimal. It shows the text of an AMQP string, and after a
+// search the text that was searched: most bodies of MQTT, STOMP and AMQP are text in a bytes
+// message.
 func (c *Browse) formatBytes(m *client.Message, body []byte) terminal.Text {
 	if c.Grep != nil || isAMQPString(m) {
 		if text, err := search.ReceivedText(m); err == nil && utf8.Valid(text) {
