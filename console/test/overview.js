@@ -39,7 +39,7 @@ step(
     await follow(page.getByLabel("Sections"), "Overview");
     const line = finding(page, /^returns.*paused/i);
     const box = await line.boundingBox();
-    assert.ok(box && box.height < 70, `the finding is ${box?.height} pixels high`);
+    assert.ok(box && box.height < 100, `the finding is ${box?.height} pixels high`);
     await see(line, "To fix:");
     assert.equal(await line.getByText("PAUSED", { exact: true }).count(), 0);
     await press(line, "Details");

@@ -56,7 +56,15 @@ func (mg *management) Attention(ctx context.Context, q operate.AttentionQuery,
 		return nil, err
 	}
 	local := &operate.NetworkAttention{Attention: *own, Brokers: []string{mg.b.config.Name}}
-	local.ByCause = operate.MergeByCause(local, false)
+	// One broker can only guess why a queue has no consumer, so such a queue keeps its own line.
+	apart := *local
+	apart.Findings = slices.Clone(local.Findings)
+	for i := range apart.Findings {
+		if f := &apart.Findings[i]; f.Unconsumed {
+			f.WaitsFor = operate.Wait{}
+		}
+	}
+	local.ByCause = operate.MergeByCause(&apart, false)
 	return local, nil
 }
 
@@ -73,6 +81,7 @@ func (mg *management) networkAttention(ctx context.Context,
 		return nil, err
 	}
 	all := operate.AttentionOf(m, own)
+	weighNewStores(&all.Attention, m)
 	// Outside a mesh, queues of one name on different brokers may have nothing to do with each other.
 	severity := manage.Notice
 	if mg.b.core.Roaming() { // it never changes, so it may be read outside the loop

@@ -135,12 +135,9 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	r.View.Report = &operate.MapReport{Version: s.Version, Connections: s.Connections,
 		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems),
 		Console: mg.b.consoleURL(), Deployment: s.Deployment, Machines: o.Machines,
-		Volatile: !s.Persistent}
-	for _, use := range topics {
-		if len(use.Name.Name) <= maxSharedText {
-			r.View.Report.Topics = append(r.View.Report.Topics, operate.FromTopicUse(use))
-		}
-	}
+		Volatile: !s.Persistent,
+		Topics: slices.DeleteFunc(topics,
+			func(u inspect.TopicUse) bool { return len(u.Name) > maxSharedText })}
 	for i := range queues {
 		q := &queues[i]
 		r.View.Report.Busiest = append(r.View.Report.Busiest,
@@ -211,7 +208,7 @@ func (mg *management) reportLocation(ctx context.Context,
 			l.Consumers[i].Selector = cutSelector(l.Consumers[i].Selector)
 		}
 		if name.Kind == message.Topic {
-			l.Topic = new(operate.FromTopicUse(mg.b.core.UseOfTopic(name)))
+			l.Topic = new(mg.b.core.UseOfTopic(name))
 		}
 		l.ConsumerCount, l.Others = max(l.ConsumerCount, len(l.Consumers)), mg.consumersOfOthers(name)
 		return survey.Report{Location: l, Peers: mg.missingPeers()}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/message"
@@ -128,10 +129,39 @@ func (mg *management) newStoreFindings() (all []operate.Finding) {
 			return other.Name == p.Name && other.State == network.PeerLinked
 		}
 		if isRecent && slices.ContainsFunc(peers, isSuccessor) {
-			all = append(all, operate.NewStore(mg.b.config.Name, p.Name, string(p.ID), mg.b.core.Roaming()))
+			all = append(all, mg.newStoreFinding(p))
 		}
 	}
 	return all
+}
+
+// newStoreFinding is a warning in a mesh. Elsewhere the peer may have no store; see weighNewStores.
+func (mg *management) newStoreFinding(p network.KnownPeer) operate.Finding {
+	f := operate.Finding{Severity: manage.Notice, Broker: mg.b.config.Name, Part: "broker",
+		Subject: p.Name,
+		Text:    p.Name + " has returned with an empty store, and so without the messages that it had",
+		Fix: "if its volume is not mounted, stop " + p.Name + ", mount the volume and start it again;" +
+			" if the old store is gone for good, run hopwire retire --broker " +
+			advice.Argument(mg.b.config.Name) + " " + advice.Argument(string(p.ID))}
+	if mg.b.core.Roaming() {
+		f.Severity = manage.Warning
+	}
+	return f
+}
+
+// weighNewStores makes a warning of each newStoreFinding whose peer is known to have a store.
+func weighNewStores(a *operate.Attention, m *operate.Map) {
+	for i := range a.Findings {
+		f := &a.Findings[i]
+		hasStore := func(b operate.MapBroker) bool {
+			return b.Name == f.Subject && b.Report != nil && !b.Report.Volatile
+		}
+		if f.Part == "broker" && f.Severity == manage.Notice && slices.ContainsFunc(m.Brokers, hasStore) {
+			f.Severity = manage.Warning
+			a.Notices--
+			a.Warnings++
+		}
+	}
 }
 
 // addAwayTimes adds to the findings about bridges how long their peers have been away.

@@ -4,6 +4,7 @@ import { brokerName, hasPeers, overview } from "../api/live";
 import { everySurvey, useQuery } from "../api/query";
 import type { Machine, MachineLoad, MapReport, Map as NetworkMap, Sample } from "../api/schema";
 import { bytes, clock, compact, count, dateTime, plural, rate, sentence } from "../format";
+import { isUp } from "../map/graph";
 import { Badge, Card, Name, none } from "../ui/basics";
 import { type Column, Pager, pageOf, pageSize, paging, Table } from "../ui/table";
 import type { Histories } from "./cluster";
@@ -16,6 +17,7 @@ interface Row extends Machine {
   /** report and latest are those of the broker, on the machine that serves its clients. */
   report?: MapReport;
   latest?: Sample;
+  clients?: number;
 }
 
 function rowOf(broker: string, machine: Machine): Row {
@@ -26,11 +28,14 @@ function rowOf(broker: string, machine: Machine): Row {
 }
 
 /** rowsOf leaves out ActiveMQ, which shares nothing about its machine over a bridge. */
-function rowsOf({ brokers, unanswered }: NetworkMap, histories?: Histories): Row[] {
+function rowsOf({ brokers, bridges, unanswered }: NetworkMap, histories?: Histories): Row[] {
   const latestOf = (name: string) => histories?.get(name)?.samples.at(-1);
   const reported = brokers.flatMap(({ name, report }): Row[] => {
     if (!report) return [];
-    const figures = { report, latest: latestOf(name) };
+    // Each bridge that a peer has opened is one of the connections.
+    const peers = bridges.filter((x) => x.to === name && isUp(x)).length;
+    const clients = Math.max(0, report.connections - peers);
+    const figures = { report, latest: latestOf(name), clients };
     if (report.machines) {
       return report.machines.map((machine) => ({
         ...rowOf(name, machine),
@@ -140,10 +145,10 @@ function Backlog({ report, latest }: Row) {
 const trafficColumns: Column<Row>[] = [
   { label: "Messages", kind: "number", cell: (row) => <Backlog {...row} /> },
   {
-    label: "Connections",
+    label: "Clients",
     kind: "number",
     minor: true,
-    cell: ({ report }) => (report ? count(report.connections) : none),
+    cell: ({ clients }) => (clients === undefined ? none : count(clients)),
   },
 ];
 

@@ -11,31 +11,43 @@ import (
 // TopicUse says how one broker takes part in a topic. A comparison of several brokers shows whether
 // a subscriber misses messages, which no broker can see alone.
 type TopicUse struct {
-	Name message.Destination // a wildcard if a subscriber uses one
-	// HasSubscriber means that a client is connected and subscribes.
-	HasSubscriber bool
+	Name          string `json:"name"` // a wildcard if a subscriber uses one
+	HasSubscriber bool   `json:"hasSubscriber,omitempty"`
 	// Published counts the messages of this broker's clients, and Received those of its peers.
-	Published, Received int64
-	PerSecond           float64       // of both
-	Idle                time.Duration // since the last message of either kind
+	Published int64   `json:"published,omitempty"`
+	Received  int64   `json:"received,omitempty"`
+	PerSecond float64 `json:"perSecond,omitempty"` // of both
+	IdleMs    int64   `json:"idleMs,omitempty"`    // since the last message of either kind
 }
 
-// RecentTopicTime is how long after its last message a topic counts as having traffic.
-const RecentTopicTime = 5 * time.Minute
+// IsPublished reports whether clients publish to the topic, and it has had a message lately. u may
+// be nil.
+func (u *TopicUse) IsPublished() bool {
+	return u != nil && u.Published > 0 && u.IdleMs < (5*time.Minute).Milliseconds()
+}
+
+// Misses reports whether a broker seems to lack messages that a publisher's broker has had. The
+// margins allow for messages in transit, and for reports that are made at different moments.
+func (u *TopicUse) Misses(publisher *TopicUse) bool {
+	const marginMs, leastShare = 5000, 0.6
+	isBehind := u.IdleMs > publisher.IdleMs+marginMs
+	isSlower := u.PerSecond > 0 && u.PerSecond < leastShare*publisher.PerSecond
+	return u.Received == 0 || isBehind || isSlower
+}
 
 // maxTopicUses limits the topics with publishers in a list, and those with only subscribers.
 const maxTopicUses = 50
 
 // UseOfTopic describes one topic, which need not exist.
 func (in *Inspector) UseOfTopic(name message.Destination) TopicUse {
-	use := TopicUse{Name: name, HasSubscriber: in.Consumers.HasWildcardFor(name)}
+	use := TopicUse{Name: name.String(), HasSubscriber: in.Consumers.HasWildcardFor(name)}
 	if d := in.Dests.Find(name); d != nil {
 		now := in.Runtime.Mono()
 		use.HasSubscriber = use.HasSubscriber || len(d.Consumers) > 0
 		use.Published = d.Counts.Enqueued - d.Counts.Received
 		use.Received = d.Counts.Received
 		use.PerSecond = d.Traffic.In.ArrivalRate(now)
-		use.Idle = d.Traffic.In.Silence(now)
+		use.IdleMs = d.Traffic.In.Silence(now).Milliseconds()
 	}
 	return use
 }
@@ -49,10 +61,12 @@ func (in *Inspector) TopicUses() []TopicUse {
 		return name.Kind == message.Topic && !name.IsAdvisory() && !isListed[name]
 	}
 	for d := range in.Dests.Named() {
-		isRecent := d.Traffic.In.Silence(in.Runtime.Mono()) < RecentTopicTime
-		if d.Counts.Enqueued > d.Counts.Received && isRecent && isOfClients(d.Name) {
+		if d.Counts.Enqueued == 0 || !isOfClients(d.Name) {
+			continue
+		}
+		if use := in.UseOfTopic(d.Name); use.IsPublished() {
 			isListed[d.Name] = true
-			published = append(published, in.UseOfTopic(d.Name))
+			published = append(published, use)
 		}
 	}
 	for _, c := range in.Conns.All() {
@@ -65,8 +79,9 @@ func (in *Inspector) TopicUses() []TopicUse {
 			}
 		}
 	}
-	slices.SortStableFunc(published, func(x, y TopicUse) int { return cmp.Compare(x.Idle, y.Idle) })
-	slices.SortStableFunc(subscribed, func(x, y TopicUse) int { return cmp.Compare(y.Idle, x.Idle) })
+	byIdleTime := func(x, y TopicUse) int { return cmp.Compare(x.IdleMs, y.IdleMs) }
+	slices.SortStableFunc(published, byIdleTime)
+	slices.SortStableFunc(subscribed, byIdleTime)
 	return slices.Concat(published[:min(len(published), maxTopicUses)],
-		subscribed[:min(len(subscribed), maxTopicUses)])
+		subscribed[max(0, len(subscribed)-maxTopicUses):])
 }

@@ -264,7 +264,6 @@ func AttentionOf(m *Map, own *Attention) *NetworkAttention {
 			out.Findings[i].Broker = b.Name // a peer may not speak for another
 		}
 	}
-	out.weighNewStores(m)
 	out.Add(meshDeploymentFindings(m)...)
 	for _, u := range m.Silent {
 		out.Add(Finding{Severity: manage.Warning, Broker: u.Broker, Part: "broker", Absent: u.Broker,

@@ -135,7 +135,7 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	case isOfLink && (reason == message.BridgeDown || reason == message.RemoteSilent):
 		return linkKey(cmp.Or(f.WaitsFor.Broker, f.Broker), f.WaitsFor.Subject), true
 	case f.Part == "bridge" && (reason == message.DemandUnseen || reason == message.RemoteDenied),
-		f.isNewStore():
+		f.Part == "broker" && f.Subject != "":
 		return key, true // The fault is the peer's.
 	case isOfLink && reason == message.DemandUnseen:
 		return causeKey{part: "bridge", subject: f.WaitsFor.Subject, reason: f.Reason}, true
@@ -205,17 +205,13 @@ func (m *MergedFinding) blameFilling(g *causeGroup) bool {
 		return false
 	}
 	limit, kind := &g.heldUp[at], kindOfLimit(g.heldUp[at].Limit)
-	holder := cmp.Or(kind.Holder, "a limit") + " of " + m.Broker
-	var text string
-	switch isFull := limit.Severity == manage.Critical; {
-	case kind.PerDestination && isFull:
-		text = m.Broker + " has no room for more messages of " + m.Subject
-	case kind.PerDestination:
-		text = m.Broker + " has little room for more messages of " + m.Subject
-	case isFull:
-		text = holder + " is full of " + m.Subject
-	default:
-		text = holder + " is filling with " + m.Subject
+	state := " is filling with "
+	if limit.Severity == manage.Critical {
+		state = " is full of "
+	}
+	text := cmp.Or(kind.Holder, "a limit") + " of " + m.Broker + state + m.Subject
+	if kind.PerDestination {
+		text = "a destination's limit on " + m.Broker + state + m.Subject
 	}
 	m.Details = limit.Text
 	if m.Reason == string(message.NoConsumer) && m.Subscription == "" {
@@ -270,7 +266,8 @@ func messagesByBroker(findings []Finding) (byBroker map[string]int64, total int6
 func (g *causeGroup) waiting() string {
 	// The text of a bridge counts the messages of its own broker.
 	heldUp := slices.DeleteFunc(slices.Clone(g.heldUp), func(f Finding) bool {
-		return g.ends[0].Part == "bridge" && f.Broker == g.ends[0].Broker && !f.isBlocked()
+		end := &g.ends[0]
+		return end.Part == "bridge" && end.Count > 0 && f.Broker == end.Broker && !f.isBlocked()
 	})
 	waiting, blocked := map[string]bool{}, map[string]bool{}
 	atLeast, noun := "", "queue"

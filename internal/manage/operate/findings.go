@@ -156,37 +156,6 @@ func (f *Finding) addClause(clause string) {
 	}
 }
 
-// NewStore is the finding about a peer that has returned with another store than the one with the
-// given id. In a mesh it is a warning. Elsewhere the peer may have no store; see weighNewStores.
-func NewStore(broker, peer, formerID string, isMesh bool) Finding {
-	f := Finding{Severity: manage.Notice, Broker: broker, Part: "broker", Subject: peer,
-		Text: peer + " has returned with an empty store, and so without the messages that it had",
-		Fix: "if its volume is not mounted, stop " + peer + ", mount the volume and start it again; if" +
-			" the old store is gone for good, run hopwire retire --broker " + advice.Argument(broker) +
-			" " + advice.Argument(formerID)}
-	if isMesh {
-		f.Severity = manage.Warning
-	}
-	return f
-}
-
-func (f *Finding) isNewStore() bool { return f.Part == "broker" && f.Subject != "" }
-
-// weighNewStores makes a warning of each NewStore whose peer is known to have a store.
-func (a *Attention) weighNewStores(m *Map) {
-	for i := range a.Findings {
-		f := &a.Findings[i]
-		hasStore := func(b MapBroker) bool {
-			return b.Name == f.Subject && b.Report != nil && !b.Report.Volatile
-		}
-		if f.isNewStore() && f.Severity == manage.Notice && slices.ContainsFunc(m.Brokers, hasStore) {
-			a.count(Class{Severity: manage.Notice}, -1)
-			a.count(Class{Severity: manage.Warning}, 1)
-			f.Severity = manage.Warning
-		}
-	}
-}
-
 func joinClauses(first, separator, second string) string {
 	if second == "" {
 		return first

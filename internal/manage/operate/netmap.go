@@ -1,6 +1,9 @@
 package operate
 
-import "hopwire/internal/manage"
+import (
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/manage"
+)
 
 // Map is a network of brokers, as far as some of its brokers know it.
 type Map struct {
@@ -50,7 +53,7 @@ type MapReport struct {
 	// or runs 0.6.0 or older.
 	Machines []Machine `json:"machines,omitempty"`
 	// Topics has some of the topics that its clients use.
-	Topics []TopicUse `json:"topics,omitempty"`
+	Topics []inspect.TopicUse `json:"topics,omitempty"`
 	// Volatile means that the broker has no store. It is false before release 0.9.0.
 	Volatile bool `json:"volatile,omitempty"`
 }

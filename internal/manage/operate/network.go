@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/manage"
 )
 
@@ -77,8 +78,8 @@ type Whereabouts struct {
 	SizeUnknown   bool                `json:"sizeUnknown,omitempty"`
 	Explanation   *manage.Explanation `json:"explanation,omitempty"`
 	// NoAdvisories means that the broker has advisorySupport="false".
-	NoAdvisories bool      `json:"noAdvisories,omitempty"`
-	Topic        *TopicUse `json:"topic,omitempty"` // nil for a queue, and before release 0.9.0
+	NoAdvisories bool              `json:"noAdvisories,omitempty"`
+	Topic        *inspect.TopicUse `json:"topic,omitempty"` // nil for a queue, and before release 0.9.0
 }
 
 // Unanswered is a broker whose answer is missing.

@@ -13,77 +13,36 @@ import (
 // This file finds the topics whose messages a TTL, a list or a one-way bridge keeps from a
 // connected subscriber. The brokers' figures raise the suspicion, and their bridges must confirm it.
 
-// TopicUse says how one broker takes part in a topic.
-type TopicUse struct {
-	Name          string `json:"name"` // a wildcard if a subscriber uses one
-	HasSubscriber bool   `json:"hasSubscriber,omitempty"`
-	// Published counts the messages of the broker's clients, and Received those of its peers.
-	Published int64   `json:"published,omitempty"`
-	Received  int64   `json:"received,omitempty"`
-	PerSecond float64 `json:"perSecond,omitempty"` // of both
-	IdleMs    int64   `json:"idleMs,omitempty"`    // since the last message of either kind
-}
+// maxWildcards limits the wildcards that each published topic of a map is compared with.
+const maxWildcards = 100
 
-// FromTopicUse converts the core's figures.
-func FromTopicUse(u inspect.TopicUse) TopicUse {
-	return TopicUse{Name: u.Name.String(), HasSubscriber: u.HasSubscriber, Published: u.Published,
-		Received: u.Received, PerSecond: u.PerSecond, IdleMs: u.Idle.Milliseconds()}
-}
-
-func (u *TopicUse) isPublished() bool {
-	return u != nil && u.Published > 0 && u.IdleMs < inspect.RecentTopicTime.Milliseconds()
-}
-
-// misses reports whether a broker seems to lack messages that a publisher's broker has had. The
-// margins allow for messages in transit, and for reports that are made at different moments.
-func (u *TopicUse) misses(publisher *TopicUse) bool {
-	const marginMs, leastShare = 5000, 0.6
-	isBehind := u.IdleMs > publisher.IdleMs+marginMs
-	isSlower := u.PerSecond > 0 && u.PerSecond < leastShare*publisher.PerSecond
-	return u.Received == 0 || isBehind || isSlower
-}
-
-// SuspectTopics returns the topics of a map whose subscribers seem to miss messages.
+// SuspectTopics returns the topics of a map whose subscribers seem to miss messages. Nothing is
+// known of the messages that a wildcard has matched, so its topics are always suspect.
 func SuspectTopics(m *Map) []string {
-	type brokerUse struct {
-		broker string
-		*TopicUse
-	}
-	uses := map[string][]brokerUse{} // by topic
-	var wildcards []brokerUse
+	subscribers := map[string][]*inspect.TopicUse{} // by topic
+	var publishers, wildcards []*inspect.TopicUse
 	for _, b := range m.Brokers {
-		if b.Report == nil {
-			continue
-		}
-		for i := range b.Report.Topics {
-			u := brokerUse{b.Name, &b.Report.Topics[i]}
-			uses[u.Name] = append(uses[u.Name], u)
+		for i := 0; b.Report != nil && i < len(b.Report.Topics); i++ {
+			u := &b.Report.Topics[i]
+			if u.IsPublished() {
+				publishers = append(publishers, u)
+			}
 			if ParseListed(u.Name).IsPattern() {
 				wildcards = append(wildcards, u)
+			} else if u.HasSubscriber {
+				subscribers[u.Name] = append(subscribers[u.Name], u)
 			}
 		}
 	}
-	// Nothing is known of the messages that a wildcard has matched, so it is always suspect.
-	const maxWildcards = 100
 	suspects := map[string]bool{}
-	for name, all := range uses {
-		at := slices.IndexFunc(all, func(u brokerUse) bool { return u.isPublished() })
-		if at < 0 {
-			continue
+	for _, p := range publishers {
+		misses := func(u *inspect.TopicUse) bool { return u != p && u.Misses(p) }
+		matches := func(u *inspect.TopicUse) bool {
+			return policy.Matches(ParseListed(u.Name), ParseListed(p.Name))
 		}
-		for _, u := range firstOf(wildcards, maxWildcards) {
-			if policy.Matches(ParseListed(u.Name), ParseListed(name)) {
-				all = append(all, u)
-			}
-		}
-		for _, u := range all {
-			isMissed := func(p brokerUse) bool {
-				return p.broker != u.broker && p.isPublished() && u.misses(p.TopicUse)
-			}
-			if u.HasSubscriber && slices.ContainsFunc(all, isMissed) {
-				suspects[name] = true
-				break
-			}
+		if slices.ContainsFunc(subscribers[p.Name], misses) ||
+			slices.ContainsFunc(firstOf(wildcards, maxWildcards), matches) {
+			suspects[p.Name] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(suspects))
@@ -93,7 +52,7 @@ func SuspectTopics(m *Map) []string {
 // of the topic on each broker, also on those that do not have it.
 func DiagnoseTopic(brokers []Whereabouts) *Cause {
 	for i := range brokers {
-		if publisher := &brokers[i]; publisher.Topic.isPublished() && publisher.Explanation != nil {
+		if publisher := &brokers[i]; publisher.Topic.IsPublished() && publisher.Explanation != nil {
 			if c := diagnosePublisher(brokers, publisher); c != nil {
 				return c
 			}
@@ -111,7 +70,7 @@ func diagnosePublisher(brokers []Whereabouts, publisher *Whereabouts) *Cause {
 		w.ConsumerCount = 0 // Only the subscribers that miss messages are looked for.
 		switch {
 		case w.Topic == nil || w.Explanation == nil:
-		case w.Broker == publisher.Broker || !w.Topic.misses(publisher.Topic):
+		case w.Broker == publisher.Broker || !w.Topic.Misses(publisher.Topic):
 			holders = append(holders, w)
 		case w.Topic.HasSubscriber:
 			w.ConsumerCount = 1

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -192,7 +193,7 @@ func redactView(v *operate.View, permitted map[string]bool) {
 			m.Problems[i].Text = "hopwire health on that broker has the details"
 		}
 		m.Topics = slices.DeleteFunc(m.Topics,
-			func(u operate.TopicUse) bool { return !permitted[u.Name] })
+			func(u inspect.TopicUse) bool { return !permitted[u.Name] })
 		if m.Attention != nil {
 			redactFindings(m.Attention, permitted, v.Ends)
 		}
