@@ -25,7 +25,8 @@ function useAttention(): Attention | undefined {
   const findings = local.findings.map((finding) => {
     const verdict = finding.unconsumed ? verdictOn(finding.subject ?? "") : undefined;
     if (verdict !== asking) return verdict ?? finding;
-    return { ...finding, text: `${asking} about ${plural(finding.count, "message")}`, fix: "" };
+    const text = `${asking} about ${plural(finding.count, "message")}`;
+    return { ...finding, text, summary: text, reason: "", fix: "" };
   });
   return { ...local, findings };
 }
