@@ -32,6 +32,8 @@ func (emptyBroker) Groups(Right, message.Destination) []string { return nil }
 
 func (emptyBroker) Label(id message.BrokerID) string { return string(id) }
 
+func (emptyBroker) Name(id message.BrokerID) string { return string(id) }
+
 func newControl() *Control {
 	var b emptyBroker
 	return New(&core.Runtime{Env: b, Observe: func(event.Event) {}}, b, b, true)
