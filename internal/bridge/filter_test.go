@@ -345,3 +345,5 @@ func TestDecidingForANeighbourAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+func (candidate) OriginReaches(*network.Channel) (reaches, isSuccessor bool) { return false, false }

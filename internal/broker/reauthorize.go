@@ -14,6 +14,7 @@ import (
 func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 	b.access.Replace(a)
 	b.dests.UpdateScopes()
+	b.channels.Distances.Review()
 	for _, c := range b.conns.All() { // before any is closed, which may publish a will
 		b.consumers.UpdateScopes(c)
 	}

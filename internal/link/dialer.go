@@ -149,6 +149,9 @@ func helloOf(s *session.Session) bridge.Hello {
 		HopwireLevel: p.HopwireLevel, HopwireRun: p.HopwireRun, Clock: p.HopwireClock,
 		MaxJoined: p.Format.MaxFrameSize, PeerCertificates: s.PeerCertificates(),
 	}
+	if p.HopwireLevel == 0 && p.Options.ProviderName == "ActiveMQ" {
+		hello.ActiveMQVersion = p.Options.ProviderVersion
+	}
 	if p.WatchedClosely && s.Monitored() {
 		hello.Heard = s.WatchInput()
 	}

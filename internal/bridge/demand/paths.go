@@ -15,8 +15,11 @@ func (t *Table[E]) pathsOf(c *message.ConsumerInfo,
 	if len(c.BrokerPath) == 0 || t.Routed {
 		return nil
 	}
+	// A route takes on a queue's message after any number of hops, and a topic's only for a durable
+	// subscriber.
+	continues := remote.Routed && (!c.Destination.IsTopic() || c.SubscriptionName != "")
 	messageTTL := int32(-1)
-	if c.Filter != nil && !remote.Routed {
+	if c.Filter != nil && !continues {
 		messageTTL = c.Filter.MessageTTL
 	}
 	isUnusable := func(p network.DemandPath) bool {

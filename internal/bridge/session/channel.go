@@ -17,7 +17,8 @@ func (s *Session) openChannel() {
 	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name, Level: s.hello.HopwireLevel,
 		Dialled: !s.accepted, As: s.principal, Out: s.link, Forwards: true, Receives: s.duplex,
 		Lender: lender{s}, AfterDemand: s.afterDemand, HasDemand: s.hasDemand,
-		AfterRoundTrip: s.afterRoundTrip, Address: s.Address()}
+		AfterRoundTrip: s.afterRoundTrip, Address: s.Address(),
+		SeesConsumersOf: s.seesConsumersOf, SeesAllConsumers: s.seesAllConsumers()}
 	o, rules, terms := s.opts, s.table.Rules, &s.channel.Terms
 	*terms = network.LinkTerms{Connector: o.Name, Dynamic: rules.Dynamic, Static: rules.Static,
 		Excluded: rules.Excluded, StaticBridge: o.StaticBridge, Routed: o.Routes(),
@@ -54,11 +55,15 @@ func (s *Session) hasDemand() bool {
 // isUnrestricted reports whether the connector serves exactly the peer's consumers, all of them.
 func (s *Session) isUnrestricted() bool {
 	o := s.opts
-	// The peer that declares a duplex connector sends the filter that it has derived.
-	filter := strings.TrimPrefix(o.DestinationFilter, network.ConsumerAdvisory)
 	return s.table.Routed && !s.channel.Terms.HasLists() && len(s.table.Rules.Static) == 0 &&
-		(filter == "" || filter == ">") && o.BridgeTempDestinations &&
+		s.seesAllConsumers() && o.BridgeTempDestinations &&
 		len(o.DurableDestinations) == 0 && !o.DynamicOnly
+}
+
+func (s *Session) seesAllConsumers() bool {
+	// The peer that declares a duplex connector sends the filter that it has derived.
+	filter := strings.TrimPrefix(s.opts.DestinationFilter, network.ConsumerAdvisory)
+	return filter == "" || filter == ">"
 }
 
 // reviewDirect updates network.Channel.ServesAll.

@@ -51,8 +51,9 @@
 //
 // Under a TTL, the subscriptions advertise their paths, so that the best ones are used (paths.go).
 // A detour costs a message no hops, as far as the broker knows the network's connectors (ttl.go).
-// A stored copy must not depend on that knowledge, which a restart ends. So a topic's dedup record
-// also holds the number of hops that the message took. If the message arrives again over fewer
+// A queue's message that no local consumer wants may go to any peer that its origin reaches.
+// A stored copy must not depend on the connectors, which a restart forgets. So a topic's dedup
+// record also holds the number of hops that the message took. If it arrives again over fewer
 // hops, that copy follows the first through the network durables as a shortcut (network.Shortcut).
 // It goes to no subscriber, except that it replaces the first copy where that ran out of hops.
 //

@@ -387,7 +387,7 @@ func (d *demandSub) decideDurable(c network.Candidate) message.Decision {
 	}
 	visits := message.Visits(m.BrokerPath, s.peer.ID)
 	if !slices.Contains(network.StoredTargets(m), network.TransitOnly) {
-		if r := d.loopOrTTLReason(c, m, true, visits); r != "" {
+		if _, r := d.checkLoopAndTTL(c, true); r != "" {
 			return never(r, true)
 		}
 	} else if s.hello.HopwireLevel == 0 {

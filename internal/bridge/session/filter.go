@@ -94,8 +94,8 @@ func (d *demandSub) decideAlone(c network.Candidate) message.Decision {
 		}
 	}
 	// Permanent refusals come first, so that a retry is scheduled only where it can succeed.
-	visits := message.Visits(m.BrokerPath, d.session.table.Peer)
-	if r := d.loopOrTTLReason(c, m, topic, visits); r != "" {
+	visits, r := d.checkLoopAndTTL(c, topic)
+	if r != "" {
 		return never(r, topic)
 	}
 	if topic && d.usesTargets() && d.hasCompanions() && !d.leads(dest, c.Arrived()) {
@@ -160,23 +160,27 @@ func never(r message.Reason, topic bool) message.Decision {
 	return message.Refused(r)
 }
 
-// loopOrTTLReason returns why the loop and TTL checks forbid the message to cross, or "".
-//
-// Replay, which exists only for queues, ignores the TTL.
-func (d *demandSub) loopOrTTLReason(c network.Candidate, m *message.Message, topic bool,
-	visits int) message.Reason {
-	switch {
-	case visits > 0 && topic:
-		return message.AlreadyVisited
-	case visits > 0 && !c.Underway() && (!c.Replay().WhenNoConsumers || !d.HasConsumers()):
-		return message.ReplayOff
-	case d.described.Routed, d.usesTargets():
-	case d.requester != nil && d.requester.isTrusted && c.Replay().OwnerHasLeft:
-		// The reply has reached its requester's broker within the TTL, and now follows the requester.
-	case visits == 0 && !d.session.ttlPasses(m, d.destinationOf(m), 0):
-		return message.TTLMessage
+// checkLoopAndTTL returns how often the message has visited the peer, and why the loop and TTL
+// checks forbid it to cross, or "". Replay, which exists only for queues, ignores the TTL.
+func (d *demandSub) checkLoopAndTTL(c network.Candidate, topic bool) (int, message.Reason) {
+	visits := message.Visits(c.Message().BrokerPath, d.session.table.Peer)
+	if visits == 0 {
+		passes, isReturn := d.ttlAllows(c)
+		if !passes {
+			return 0, message.TTLMessage
+		}
+		if !isReturn {
+			return 0, ""
+		}
+		visits = 1
 	}
-	return ""
+	switch {
+	case topic:
+		return visits, message.AlreadyVisited
+	case !c.Underway() && (!c.Replay().WhenNoConsumers || !d.HasConsumers()):
+		return visits, message.ReplayOff
+	}
+	return visits, ""
 }
 
 // replay decides whether a message may now return to a broker that it has visited.

@@ -43,8 +43,11 @@ type Group struct {
 	roaming       bool
 	onSurvey      network.SurveyReceiver
 
-	sessions     []*Session // those that are set up and have not ended, oldest first
-	ended        []*Session // see rememberEnded
+	sessions []*Session // those that are set up and have not ended, oldest first
+	ended    []*Session // see rememberEnded
+
+	warnedOfVersion map[string]bool // see warnOfLostAdvisories
+
 	byPeer       sessionIndex[message.BrokerID]
 	byDemand     sessionIndex[message.Destination] // by the destinations of their demands
 	farReaching  int                               // how many have a consumerTTL other than 1

@@ -163,6 +163,8 @@ type Hello struct {
 	// MaxJoined is the largest frame that may be sent as pieces, in bytes: the lower of both sides'
 	// limits. 0 means no limit.
 	MaxJoined int64
+	// ActiveMQVersion is the ProviderVersion of an ActiveMQ peer, and otherwise "".
+	ActiveMQVersion string
 	// As is the user that the peer of an accepted connection logged in as.
 	As message.Principal
 	// PeerCertificates is the verified chain of a peer on a TLS link, leaf first.

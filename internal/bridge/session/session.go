@@ -430,6 +430,7 @@ func (s *Session) run() {
 	s.enter(Running)
 	s.group.outages.LinkRunning(s)
 	s.warnOfMirror()
+	s.warnOfLostAdvisories()
 	s.openWaiting()
 	s.adoptDuplexDurables()
 	if s.degraded == "" {

@@ -37,6 +37,7 @@ const (
 	InvalidData       // Reason, Text: the peer sent invalid data
 	DuplexMirror      // Text: the peer also has a bridge in this direction
 	SameName          // Text: another broker has this broker's name
+	FaultyPeer        // Text: the peer's version has a known fault
 )
 
 // Event is an occurrence in a session. Its Kind determines which fields are set.

@@ -69,6 +69,10 @@ func (d *demandSub) mayReplace(x *demandSub) bool {
 	if d.Dest.IsQueue() && len(d.path) > len(x.ShortestPath()) {
 		return false
 	}
+	// Other routes, and the messages that name their targets, depend on a link that routes.
+	if x.session.table.Routed && !d.session.table.Routed {
+		return false
+	}
 	return (d.Durable || !x.Durable) && d.Origin == x.Origin && (!d.Far() || d.rank() == x.rank())
 }
 

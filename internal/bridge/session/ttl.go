@@ -15,6 +15,24 @@ import (
 // rivalCheck is how often a reply that is left to another subscription is offered again.
 const rivalCheck = time.Second
 
+// ttlAllows decides whether the messageTTL lets a message go to a peer that it has not visited.
+// isReturn means that the peer has replaced the message's origin, so the rules of replay apply.
+func (d *demandSub) ttlAllows(c network.Candidate) (passes, isReturn bool) {
+	m := c.Message()
+	switch {
+	case d.described.Routed, d.usesTargets():
+	case d.requester != nil && d.requester.isTrusted && c.Replay().OwnerHasLeft:
+		// The reply has reached its requester's broker within the TTL, and now follows the requester.
+	case d.session.ttlPasses(m, d.destinationOf(m), 0):
+	case d.Dest.Kind == message.Queue && d.HasConsumers() && d.session.opts.MessageTTL != 0:
+		// An earlier consumer has drawn the message here. That must not cost it any other consumer.
+		return c.OriginReaches(d.session.channel)
+	default:
+		return false, false
+	}
+	return true, false
+}
+
 // ttlPasses reports whether the messageTTL lets a message to dest cross the link, if it has made
 // some more hops than its path shows.
 func (s *Session) ttlPasses(m *message.Message, dest message.Destination, moreHops int) bool {
@@ -22,7 +40,7 @@ func (s *Session) ttlPasses(m *message.Message, dest message.Destination, moreHo
 	if ttl < 0 || message.Hops(m.BrokerPath, s.self.ID)+moreHops < ttl {
 		return true
 	}
-	if ttl <= 1 { // The link is only for the messages that are sent to this broker.
+	if ttl <= 1 { // The distances ignore permissions, and are not shared for such links.
 		return false
 	}
 	// A topic's message is passed on when its first copy arrives, which may have come by a detour.
@@ -68,8 +86,7 @@ func (d *demandSub) leaveToRival(c network.Candidate) message.Decision {
 		// The other subscription's paths can change without a new subscriber of the queue.
 		return message.RefusedUntil(message.OtherRoute, c.Now()+rivalCheck)
 	case kind != message.Queue, d.session.table.Routed:
-	case c.Underway(), message.Visited(c.Message().BrokerPath, d.session.peer.ID):
-		// Message groups and replay have their own choice of the path.
+	case c.Underway(): // Message groups have their own choice of the path.
 	case d.hasSaferRival(c):
 		d.hasYielded = true
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
@@ -103,23 +120,46 @@ func (d *demandSub) hasSaferRival(c network.Candidate) bool {
 	if !isTooLong && !prefersRoute {
 		return false
 	}
+	isDeadEnd := d.isDeadEndFor(m)
 	// Rather than change its consumer, such a message takes a detour that the TTLs allow.
 	keepsBroker := (m.GroupID != "" || d.options.Exclusive) && !d.outOfReach(m)
+	// A replay serves the consumers behind it. It yields only to a better path to the same consumers.
+	keepsBroker = keepsBroker || (d.goesBack(m) && !isDeadEnd)
 	for _, s := range d.session.group.byDemand[d.Dest] {
-		if !d.Dest.IsTemp() && message.Visited(m.BrokerPath, s.peer.ID) {
-			continue // That is a replay, which may never be allowed.
-		}
 		for _, x := range s.table.OfDestination(d.Dest) {
 			if x.State != demand.Active || !x.HasConsumers() {
 				continue
 			}
-			isSafer := x.described.Routed || (isTooLong && !x.isTooLongFor(m))
+			// A replay may never be allowed further on, so it is safer only than a dead end.
+			isSafer := !x.goesBack(m) && (x.described.Routed || (isTooLong && !x.isTooLongFor(m)))
+			isSafer = isSafer || (isDeadEnd && !x.isDeadEndFor(m))
 			if isSafer && (!keepsBroker || x.consumersBroker() == d.consumersBroker()) && x.mayTake(c) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// goesBack reports whether a queue's message has visited the subscription's peer.
+func (d *demandSub) goesBack(m *message.Message) bool {
+	return !d.Dest.IsTemp() && message.Visited(m.BrokerPath, d.session.peer.ID)
+}
+
+// isDeadEndFor reports whether all consumers of the subscription are known to be out of the reach
+// of a message's origin, or behind a connector that even a new message from here would not pass.
+func (d *demandSub) isDeadEndFor(m *message.Message) bool {
+	s := d.session
+	if d.Dest.IsTemp() || !s.comparesPaths() {
+		return false
+	}
+	hops := message.Hops(m.BrokerPath, s.self.ID)
+	return !slices.ContainsFunc(d.paths.best, func(p network.DemandPath) bool {
+		consumers := p.Brokers[0]
+		return hops <= int(p.MaxHops) || !leadsBeyondPeer(p) ||
+			message.Visited(m.BrokerPath, consumers) ||
+			(p.MaxHops >= 0 && s.isInReach(m, d.destinationOf(m), consumers))
+	})
 }
 
 // mayTake reports whether the subscription takes a message, now or later.

@@ -69,7 +69,7 @@ func (s *Session) passOnFed(f network.FedQueue, m *message.Message) network.FedQ
 		}
 	}
 	// An entry is limited by the first link that it crosses, unless that has no TTL.
-	if f.Reach == network.Anywhere && s.outrunsDemand() {
+	if f.Reach == network.Anywhere && s.hidesCarriers() {
 		next.Linked = s.group.carriersOf(f, m)
 	}
 	if next.Reach == network.Nowhere && next.Linked.Has(network.HashOf(s.peer.ID)) {
@@ -85,6 +85,15 @@ func (s *Session) passOnFed(f network.FedQueue, m *message.Message) network.FedQ
 		next.Linked = ""
 	}
 	return next
+}
+
+// hidesCarriers reports whether the peer may forward to consumers that seem out of a copy's reach
+// on this link, although another link of this broker carries the copy to them.
+func (s *Session) hidesCarriers() bool {
+	g := s.group
+	hasTTL := func(x *Session) bool { return !x.table.Routed }
+	mayFormLoop := len(g.byPeer) > 1 && !g.hasManyLinks()
+	return s.outrunsDemand() || (mayFormLoop && slices.ContainsFunc(g.sessions, hasTTL))
 }
 
 // outrunsDemand reports whether messages may travel further than advisories do. The peer can then
@@ -115,7 +124,8 @@ func (g *Group) carriersOf(f network.FedQueue, m *message.Message) (set network.
 
 // rememberEnded keeps the last session of a connector to a peer for carriersOf.
 func (g *Group) rememberEnded(s *Session) {
-	if !s.outrunsDemand() {
+	hasOtherPeers := len(g.byPeer) > 0 && !g.hasManyLinks()
+	if !s.outrunsDemand() && (s.table.Routed || !hasOtherPeers) {
 		return
 	}
 	g.ended = slices.DeleteFunc(g.ended, func(x *Session) bool {

@@ -156,12 +156,22 @@ func (d *Destination) leadsBeyond(earlier network.FedQueue, m *message.Message) 
 		if message.Visited(m.BrokerPath, sub.Peer) || IsFinalRefusal(b.Decide(d, m, 0, now, now)) {
 			continue
 		}
-		if earlier.Covers(sub) {
+		if earlier.Covers(sub) || d.isKnownUpstream(sub.ConsumersBroker(), m) {
 			return false
 		}
 		beyond = true
 	}
 	return beyond && !d.hasConsumerFor(m)
+}
+
+// isKnownUpstream reports whether a message has passed a broker that knows the queue's consumers on
+// a given broker. The earlier copy takes that way to them, however long other paths are.
+func (d *Destination) isKnownUpstream(consumers message.BrokerID, m *message.Message) bool {
+	isVisited := func(id message.BrokerID) bool { return message.Visited(m.BrokerPath, id) }
+	return isVisited(consumers) || slices.ContainsFunc(d.Bridges, func(b Bridge) bool {
+		sub := b.Subscription()
+		return sub.ConsumersBroker() == consumers && slices.ContainsFunc(sub.Info.BrokerPath, isVisited)
+	})
 }
 
 // annotate lists the fed destinations in a copy that may cross a bridge.

@@ -38,6 +38,10 @@ type Channel struct {
 	// HasDemand, which is also set then, reports whether the bridge serves all the subscribers of
 	// topics that the peer had when the link opened.
 	HasDemand func() bool
+	// SeesConsumersOf, which is also set then, reports whether the bridge hears of the peer's
+	// consumers of a destination. SeesAllConsumers means that no destinationFilter hides any.
+	SeesConsumersOf  func(message.Destination) bool
+	SeesAllConsumers bool
 	// AfterRoundTrip, which is also set then, calls f when all that the peer has sent so far has
 	// arrived, unless the link ends first.
 	AfterRoundTrip func(f func())

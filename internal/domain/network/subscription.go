@@ -179,6 +179,11 @@ type Candidate interface {
 	// Underway reports whether the message is being routed to another broker's consumers, so that it
 	// may return to a visited broker if its route does.
 	Underway() bool
+	// OriginReaches reports whether a queue's message may cross a link whatever hops it has made: no
+	// local consumer wants it, and its origin could have sent it to the peer's consumers. With
+	// isSuccessor, the peer has replaced the origin, so the crossing is a replay, and the local
+	// consumers are not considered.
+	OriginReaches(c *Channel) (reaches, isSuccessor bool)
 	// Replay returns the replay and rate settings of the destination's policy.
 	Replay() Replay
 }

@@ -122,6 +122,7 @@ var bridgeEvents = map[session.EventKind]struct {
 	session.InvalidData:       {slog.LevelWarn, "bridge ignored invalid data from its peer"},
 	session.DuplexMirror:      {slog.LevelWarn, "duplex connector is declared on both brokers"},
 	session.SameName:          {slog.LevelWarn, "two brokers have the same name"},
+	session.FaultyPeer:        {slog.LevelWarn, "peer's version of ActiveMQ can miss consumers"},
 }
 
 // levelOf returns the level of a bridge's event. Transitional states are logged only for debugging.

@@ -18,7 +18,7 @@ func (l *Log) fail(f failure.Failure) {
 // bridgeFailure passes on a bridge's warning, unless a finding about some state says the same.
 func (l *Log) bridgeFailure(e *bridge.Event) {
 	switch e.Kind {
-	case session.Skewed, session.DurableOrphaned, session.DuplexMirror:
+	case session.Skewed, session.DurableOrphaned, session.DuplexMirror, session.FaultyPeer:
 		return
 	case session.StateChanged:
 		if e.Reason != message.LoginRefused && e.Reason != message.SameName {

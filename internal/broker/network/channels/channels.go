@@ -15,6 +15,7 @@
 //	direct.go    Do two neighbours hear each other without me? See [Table.AreDirect].
 //	flood.go     To whom do I pass on a command for all brokers? See [Table.LeftOut].
 //	distance.go  Do the TTLs let a message reach a broker? See [Distances.Hops].
+//	reach.go     Do the permissions too? See [Link.Reaches].
 package channels
 
 import (
@@ -43,6 +44,7 @@ type Link struct {
 	lists   directLists
 	leftOut []message.BrokerID // the result of LeftOut, or nil if it has to be computed
 	kept    keptFloods
+	reach   linkReach
 	liveness
 }
 
@@ -128,6 +130,7 @@ func (t *Table) Restore(records []store.Record) {
 func (t *Table) CountBridge(peer message.BrokerID, name string, by int) {
 	t.Neighbours.CountBridge(peer, name, by)
 	t.Distances.askIfNeeded()
+	t.Distances.Review()
 }
 
 // Handle registers the handler of a kind of command. kind is one word.

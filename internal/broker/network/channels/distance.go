@@ -69,7 +69,7 @@ type search struct {
 
 // Distances knows the connectors of the network that do not route.
 type Distances struct {
-	// Changed is notified soon after the connectors have changed.
+	// Changed is notified soon after the result of Hops or Link.Reaches may have changed.
 	Changed core.Listeners[struct{}]
 
 	t        *Table
@@ -79,11 +79,14 @@ type Distances struct {
 	sum      uint64                            // of the hashes of all connectors
 	hasLists bool                              // some connector has had lists
 	// isOfUse means that this broker has had a link with a messageTTL above 1, or has been asked.
-	isOfUse   bool
-	asks      bool
-	readers   map[*Link]bool // their peers have asked
-	cache     map[search]map[message.BrokerID]int
-	notifying bool
+	isOfUse bool
+	asks    bool
+	readers map[*Link]bool // their peers have asked
+	cache   map[search]map[message.BrokerID]int
+
+	sources     []*Link // the links on which messages arrive, or have arrived; see reach.go
+	isReviewDue bool
+	hasChanged  bool // the next review notifies Changed
 }
 
 func newDistances(t *Table) *Distances {
@@ -93,6 +96,7 @@ func newDistances(t *Table) *Distances {
 	t.Handle(connectorCommand, d.onConnector)
 	t.Opened.Add(d.onOpened)
 	t.Closed.Add(func(l *Link) { delete(d.readers, l) })
+	d.handleReach()
 	return d
 }
 
@@ -233,12 +237,9 @@ func (d *Distances) add(c *connector, source *Link) {
 			}
 		}
 	}
-	if d.asks && !d.notifying {
-		d.notifying = true
-		d.t.rt.Soon(func() {
-			d.notifying = false
-			d.Changed.Notify(struct{}{})
-		})
+	if d.asks {
+		d.hasChanged = true
+		d.Review()
 	}
 }
 

@@ -69,6 +69,7 @@ type creditPool struct {
 	scheduled bool        // it is not sent yet
 	swept     bool        // the query of a hub's sweep is unanswered
 	hidesLoad bool        // see network.CapacityReport.HidesLoad
+	isSettled bool        // see setCredit
 	consumers int32       // the number that the subscriptions advertise
 
 	prefetch int // the sum that the subscriptions advertise
@@ -186,6 +187,8 @@ func (s *creditPool) updatePrefetch() {
 		s.checkTrialLater()
 	}
 	s.prefetch = prefetch
+	s.isSettled = false
+	delete(s.p.otherWays, s)
 	s.consumers = int32(consumers)
 	if s.trial && s.scheduled { // a new consumer must not wait for the end of a long pause
 		s.scheduled = false
@@ -225,6 +228,7 @@ func (s *creditPool) Charge(e *queue.Entry) (more bool) {
 // credit.
 func (s *creditPool) charge(e *queue.Entry) {
 	s.charged++
+	s.isSettled = false
 	s.idle = max(0, s.idle-1)
 	if h := s.offer; h != nil {
 		h.sent++
@@ -423,7 +427,7 @@ func (s *creditPool) queryIfLow() {
 	if !s.trial {
 		full = max(full, s.prefetch)
 	}
-	if s.credit <= full/2 {
+	if s.credit <= full/2 && !s.isSettled {
 		s.queryLater()
 	}
 }
@@ -506,7 +510,10 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 func creditTime(trip time.Duration) time.Duration { return min(2*trip+creditSlack, maxCreditTime) }
 
 // setCredit ends a query, and schedules the next at once if the credit is low (invariant 3).
+// The credit can stay low for good, for example if several paths advertise the same prefetch. So
+// the queries end when a report only confirms unused credit, and resume with the next message.
 func (s *creditPool) setCredit(n int) {
+	s.isSettled = n > 0 && n == s.credit && n == s.granted
 	s.credit = n
 	s.granted = n
 	s.querying = false

@@ -1,8 +1,6 @@
 package peering
 
 import (
-	"cmp"
-	"slices"
 	"strings"
 
 	"hopwire/internal/domain/message"
@@ -73,27 +71,6 @@ func (h Hooks) AfterAdvisories(peer message.BrokerID, done func()) {
 	}
 	if len(open) == 0 {
 		done()
-	}
-}
-
-// Distance implements bridge.Local.
-func (p *Peering) Distance(path []message.BrokerID, d message.Destination,
-	to message.BrokerID) (hops int, ok bool) {
-	return p.channels.Distances.Hops(path, d, to)
-}
-
-// distancesChanged offers the messages again that a TTL has held back.
-func (p *Peering) distancesChanged(struct{}) {
-	var held []*subscription
-	for _, n := range p.subs.byID {
-		if n.isHeldByTTL {
-			held = append(held, n)
-		}
-	}
-	slices.SortFunc(held, func(a, b *subscription) int { return cmp.Compare(a.number, b.number) })
-	for _, n := range held {
-		n.isHeldByTTL = false
-		p.Wake(n.sub.Info.ID)
 	}
 }
 

@@ -29,7 +29,14 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	} else {
 		d = n.p.dests.Find(e.Message.Destination)
 	}
+	n.p.candidate.awaitsConsumers = false
 	v := n.decideQueued(d, e, now)
+	if !n.sub.Routed && (v.Reason == message.TTLMessage || v.Reason == message.OtherRoute) {
+		n.isHeldByTTL = true
+		if n.p.candidate.awaitsConsumers && dest.IsFinalRefusal(v) {
+			v.Wake = message.WakeConsumers
+		}
+	}
 	if v.Outcome == message.Deliver && n.yields(d, e, now) {
 		v = message.RefusedUntilConsumersChange(message.RemoteWindowFull)
 		v.At = now + rivalCheck
@@ -55,9 +62,6 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	}
 	k := n.candidateOf(d, e, now, fromPeer)
 	v := n.sub.Filter.Decide(k)
-	if !n.sub.Routed && (v.Reason == message.TTLMessage || v.Reason == message.OtherRoute) {
-		n.isHeldByTTL = true
-	}
 	if n.sub.Routed && !dest.IsFinalRefusal(v) {
 		v = n.decideRouted(k, e, v)
 	}
@@ -105,12 +109,10 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	refusal message.Decision) message.Decision {
 	st, m := n.p.state.Get(d), e.Message
 	s := st.pools[n.sub.Info.BrokerPath[0]]
-	back := slices.ContainsFunc(n.sub.Info.BrokerPath, func(id message.BrokerID) bool {
-		return message.Visited(m.BrokerPath, id)
-	})
 	if s == nil || !n.shares() {
 		return refusal
 	}
+	back := n.leadsBack(m)
 	if back && d.Policy.Bridge.ForbidsReplay() {
 		return refusal
 	}
@@ -129,16 +131,21 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	// A group, or the queue of an exclusive consumer, must not be spread over consumers.
 	hasOneOwner := st.exclusive || (m.GroupID != "" && !n.mayGetGroup(d, e))
 	needsOffer := wanted || n.bounces(st, m)
+	way, isDetour := s.way, n.sub.Peer != s.via.Peer
+	if isDetour && !wanted && !s.shortestPathTakes(k) {
+		way = s.wayOver(n.sub)
+		isDetour = false
+	}
 	switch {
 	case wanted && hasOneOwner:
 		return stays
-	case s.way == network.WayClosed, back && s.way == network.WayOnward:
+	case way == network.WayClosed, back && way == network.WayOnward:
 		return stays // a broker on the way would not take it
-	case n.sub.Peer != s.via.Peer: // offers are for the shortest path only
+	case isDetour: // offers are for the shortest path, unless the message may not take that path
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
 	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its offer
 		return v
-	case s.way == network.WayUnknown: // this refusal and the next make Refused ask for an offer
+	case way == network.WayUnknown: // this refusal and the next make Refused ask for an offer
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
 	case needsOffer && !s.hasOfferFor(e):
 		return message.RefusedUntilConsumersChange(message.RemoteBusy)
@@ -237,6 +244,8 @@ type candidate struct {
 	awaited      bool // see isAwaited
 	followsOwner bool // it is a reply, and may go back to where its requester has moved
 	bridgesGaps  bool // a consumer that the queue expects counts as a local one
+	// awaitsConsumers is set by OriginReaches if only a local consumer keeps the message here.
+	awaitsConsumers bool
 }
 
 // Decide implements dest.Bridge. d is nil for an advisory.

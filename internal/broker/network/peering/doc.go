@@ -4,6 +4,7 @@
 //
 //	subscription*.go  a bridge's subscription: what it takes, its window, settling forwards
 //	decide.go         whether a queue's message leaves on a subscription
+//	follow.go         whether such a message could have reached a peer from its origin
 //	returns.go        what keeps such a message from going to and fro
 //	balance.go        the credit of bridges whose consumers compete with others for a queue
 //	capacity.go       the queries and reports from which that credit follows

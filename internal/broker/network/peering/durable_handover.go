@@ -1,6 +1,8 @@
 package peering
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/dest"
@@ -101,6 +103,9 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 	if err := from.CheckFree(); err != nil {
 		return nil, err
 	}
+	if !via.Forwards(path[0]) {
+		path = p.forwardPath(path)
+	}
 	p.handovers++
 	h := &remoteHandover{p: p, via: via, path: path, settled: settled,
 		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
@@ -110,6 +115,30 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 		SubscriptionName: from.Key.Name, PrefetchSize: handoverMessages}
 	return h.stop, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
 		Hopwire: true, Successor: h.to.Value})
+}
+
+// forwardPath returns the shortest path on which bridges forward to the last broker of a path, or
+// that path itself if none is known. The successor's request may have come against the direction
+// of a one-way bridge.
+func (p *Peering) forwardPath(path []message.BrokerID) []message.BrokerID {
+	var best []message.BrokerID
+	for _, n := range p.subs.byID {
+		known := n.sub.Info.BrokerPath
+		if !n.sub.Info.Destination.IsTopic() || n.sub.ConsumersBroker() != path[len(path)-1] {
+			continue
+		}
+		// The order of the map must not matter.
+		isBetter := cmp.Or(len(known)-len(best), slices.Compare(known, best)) < 0
+		if len(known) > 0 && (best == nil || isBetter) {
+			best = known
+		}
+	}
+	if best == nil {
+		return path
+	}
+	best = slices.Clone(best)
+	slices.Reverse(best)
+	return best
 }
 
 // remoteHandover is the network.Filter and network.Sink of HandOver.

@@ -102,7 +102,8 @@ type Peering struct {
 	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
 	lost      []lostBridge            // oldest first
 	queries   queries
-	handovers int64 // the number of the last one
+	otherWays map[*creditPool]pathWays // see wayOver
+	handovers int64                    // the number of the last one
 	state     dest.Attachment[destState]
 
 	// A scratch value, reused for every message.
@@ -135,8 +136,9 @@ func New(d Deps, c Config) *Peering {
 		channels: d.Channels, devices: d.Devices, clients: d.Clients,
 		beyond: network.Beyond(d.Runtime.ID),
 		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
-		queries: queries{sent: map[uint64]sentQuery{}},
-		state:   dest.NewAttachment[destState](d.Dests)}
+		otherWays: map[*creditPool]pathWays{},
+		queries:   queries{sent: map[uint64]sentQuery{}},
+		state:     dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Channels.Distances.Changed.Add(p.distancesChanged)

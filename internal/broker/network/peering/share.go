@@ -123,6 +123,44 @@ func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
 	*lowest = lowestOf(*lowest, e.Seq)
 }
 
+// shortestPathTakes reports whether a message may leave on the path that the offers are for.
+func (s *creditPool) shortestPathTakes(k *candidate) bool {
+	return slices.ContainsFunc(s.subs, func(x poolMember) bool {
+		return x.sub.Peer == s.via.Peer && !dest.IsFinalRefusal(x.sub.Filter.Decide(k))
+	})
+}
+
+// pathWays has creditPool.way for further paths of a pool. Few pools need it.
+type pathWays map[*network.Subscription]network.Way
+
+// wayOver is creditPool.way for another path than the shortest. It asks for it if necessary.
+func (s *creditPool) wayOver(via *network.Subscription) network.Way {
+	ways := s.p.otherWays[s]
+	if way, isAsked := ways[via]; isAsked {
+		return way
+	}
+	if ways == nil {
+		ways = pathWays{}
+		s.p.otherWays[s] = ways
+	}
+	ways[via] = network.WayUnknown
+	q := network.CapacityQuery{Offer: true, Broker: s.broker, Queue: s.dest.Name.Name}
+	s.p.rt.Soon(func() { // The caller is in the middle of a dispatch.
+		s.p.ask(via, q, func(r network.CapacityReport, _ bool) {
+			if r.Offer.Way == network.WayUnknown {
+				s.p.rt.After(maxQueryPause, func() {
+					delete(ways, via)
+					s.p.Wake(via.Info.ID)
+				})
+				return
+			}
+			ways[via] = r.Offer.Way
+			s.p.Wake(via.Info.ID)
+		})
+	})
+	return network.WayUnknown
+}
+
 func (s *creditPool) hasOffer() bool { return s.offer != nil && s.offer.left > 0 }
 
 func (s *creditPool) hasOfferFor(e *queue.Entry) bool {

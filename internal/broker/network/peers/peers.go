@@ -46,6 +46,7 @@ type Directory struct {
 	links   []Link
 	record  Record
 	names   map[message.BrokerID]string
+	former  map[message.BrokerID]string // see former.go
 	seen    map[message.BrokerID]*sighting
 
 	rows       map[message.BrokerID]*row
@@ -94,7 +95,7 @@ func New(rt *core.Runtime, j *journal.Journal, lastSeen map[message.BrokerID]int
 	d := &Directory{rt: rt, journal: j, now: rt.Wall, names: map[message.BrokerID]string{},
 		seen: map[message.BrokerID]*sighting{}, rows: map[message.BrokerID]*row{},
 		lastByName: map[string]*row{}, inState: map[network.PeerState]int{},
-		successors: map[message.BrokerID]message.BrokerID{}}
+		successors: map[message.BrokerID]message.BrokerID{}, former: map[message.BrokerID]string{}}
 	if lastSeen == nil {
 		d.seen[unknown] = &sighting{day: d.today()}
 	}

@@ -272,6 +272,9 @@ func (w *Network) carrierTo(peer message.BrokerID) *neighbour {
 	return nil
 }
 
+// Forwards reports whether a link forwards messages to a peer.
+func (w *Network) Forwards(peer message.BrokerID) bool { return w.carrierTo(peer) != nil }
+
 // Refuses returns why the link to a peer never carries a message, or "".
 func (w *Network) Refuses(peer message.BrokerID, m *message.Message) message.Reason {
 	switch n := w.carrierTo(peer); {

@@ -191,6 +191,7 @@ func (t *Table) onHello(l *link, role string) bool {
 	if !l.Receives || (!isSpoke && role != roleOther) {
 		return false
 	}
+	l.NotePeerRole(isSpoke)
 	if isSpoke {
 		t.spokes[l.Peer] = true
 	} else {
