@@ -243,6 +243,7 @@ func (c *cable) deliver(p *packet) {
 		p.from.inTransit--
 		p.from.checkRoom()
 	}
+	c.w.noteCommand(p.cmd, p.from.env != nil && to.env != nil)
 	if c.w.tap != nil {
 		c.w.tap(p.from.name, to.name, p.cmd)
 	}

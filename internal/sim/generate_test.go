@@ -82,6 +82,12 @@ func TestGuaranteesHoldWithinTheTTLsOfALoop(t *testing.T) {
 	search(t, s)
 }
 
+func TestMessagesFollowTheirConsumersInHandwrittenNetworks(t *testing.T) {
+	s := generate.Search{Handwritten: true}
+	s.First, s.Seeds = share(t, 10)
+	search(t, s)
+}
+
 func TestTransactionsHaveAllOfTheirEffectsOrNone(t *testing.T) {
 	s := generate.Search{Relays: true}
 	s.First, s.Seeds = share(t, 10)

@@ -138,6 +138,9 @@ type Crossing struct {
 	History  *History
 }
 
+// Send returns the history of a message as it was sent, or nil.
+func (l *Ledger) Send(id message.MessageID) *History { return l.sends[id] }
+
 // OnCross registers f for each crossing of a message that an application sent.
 func (l *Ledger) OnCross(f func(Crossing)) { l.onCross = append(l.onCross, f) }
 

@@ -75,3 +75,8 @@ func (r Rights) user(o *options.Options) *message.Principal {
 	}
 	return &message.Principal{User: o.UserName}
 }
+
+// Permits reports whether a user of this broker's Rights has a right to a destination.
+func (n *Node) Permits(user string, right access.Right, d message.Destination) bool {
+	return n.cfg.Rights.May(&message.Principal{User: user}, right, d)
+}

@@ -58,6 +58,9 @@ type World struct {
 	hadCut    bool
 	lag       time.Duration // the sum of the cables' lags
 	notes     []string      // see Notes
+
+	lastBridgeCommand sentCommand
+	lastClientCommand time.Duration
 }
 
 // New creates an empty world.

@@ -275,13 +275,15 @@
 //	guarantees thrifty=2
 //	    Also checks for waste, in a run without faults. Messages may cross 1.2 times that many links
 //	    on average, a free consumer may wait 2 s beside a backlog, and groups keep their order.
-//	settle [at=b] [all] [connected] [paths] [replays] [probe=topic://T]
+//	settle [at=b] [all] [connected] [paths] [replays] [silent] [probe=topic://T]
 //	    Ends the faults, closes the consumers, consumes all messages and prints the result. With
 //	    at, the only consumers are at first on b. all requires that no message is stranded away
 //	    from b, and connected that every broker has a route to b. paths requires that only of the
 //	    brokers from which some path passes all TTLs and lists. replays means all, if every broker
 //	    has such a path to every other. probe finally publishes on every broker, and each subscriber
 //	    of that topic must receive the messages of the brokers that have such a path to it.
+//	    paths also requires that a forwarded message follows its consumer. silent requires that
+//	    idle brokers exchange only keep-alives.
 //
 // # Commands of generated scripts
 //

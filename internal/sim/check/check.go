@@ -106,6 +106,7 @@ type Monitor struct {
 	consumers map[place]*sim.Client
 	// forwardedTo has the broker to which each destination has last forwarded a message.
 	forwardedTo map[place]*sim.Node
+	astray      map[*sim.History]bool // see watchStaticLists
 	// marks is the mesh for judging redelivered flags. A broker with roamingClients sets those even if
 	// no subscriber moves. It is nil if there is no such broker.
 	marks *mesh
@@ -114,7 +115,7 @@ type Monitor struct {
 // Watch starts checking a world's guarantees.
 func Watch(w *sim.World, extras Extras) *Monitor {
 	m := &Monitor{w: w, consumers: map[place]*sim.Client{},
-		forwardedTo: map[place]*sim.Node{}, allowed: Allowances{}}
+		forwardedTo: map[place]*sim.Node{}, allowed: Allowances{}, astray: watchStaticLists(w)}
 	x := baseChecker{m}
 	if extras.Roaming || slices.ContainsFunc(w.Nodes(), (*sim.Node).Roams) {
 		m.marks = newMesh(x)

@@ -237,21 +237,25 @@ func (b backlog) violation(k Kind, consumer *sim.Node) *Violation {
 type gathering struct {
 	*Monitor
 	SettleOptions
-	since     time.Duration
-	reachable map[message.Destination]Reachable
+	since   time.Duration
+	surveys map[message.Destination]*surveyResult
 }
 
 func (m *Monitor) newGathering(o SettleOptions) gathering {
 	return gathering{Monitor: m, SettleOptions: o, since: m.w.Now(),
-		reachable: map[message.Destination]Reachable{}}
+		surveys: map[message.Destination]*surveyResult{}}
 }
 
 // survey returns the brokers from which a queue's messages can reach those consumers.
 func (g gathering) survey(queue message.Destination) Reachable {
-	if g.reachable[queue] == nil {
-		g.reachable[queue] = Survey(g.w, queue, g.At.Name())
+	return g.surveyOf(queue).reachable
+}
+
+func (g gathering) surveyOf(queue message.Destination) *surveyResult {
+	if g.surveys[queue] == nil {
+		g.surveys[queue] = runSurvey(g.w, queue, g.At.Name())
 	}
-	return g.reachable[queue]
+	return g.surveys[queue]
 }
 
 // requirePaths looks for a path that the connectors allow, but on which not all messages arrive. A
@@ -259,9 +263,9 @@ func (g gathering) survey(queue message.Destination) Reachable {
 func (g gathering) requirePaths() {
 	backlogs, _ := g.remaining()
 	for _, b := range backlogs {
-		links := directionsOf(g.w, b.dest)
+		links := directionsOf(g.w, b.dest).permitted(b.dest)
 		for _, n := range g.w.Nodes() {
-			if n != g.At && links.mustReach(n, g.At) && !g.survey(b.dest)[n.Name()] {
+			if n != g.At && links.mustReach(n, g.At) && g.surveyOf(b.dest).lacksPath[n.Name()] {
 				g.violate(NoRoute, "even without faults, not all messages of %s get from %s to %s",
 					b.dest, n.Name(), g.At.Name())
 			}
@@ -336,9 +340,11 @@ func (g gathering) classify(b backlog) Kind {
 	barred := slices.ContainsFunc(b.waits, func(r message.Reason) bool {
 		return r == message.ReplayOff || r == message.TTLMessage || r == message.AlreadyVisited
 	})
-	links := directionsOf(g.w, b.dest)
+	links := directionsOf(g.w, b.dest).permitted(b.dest)
 	all := g.All || (g.Replays && links.followConsumers(g.w.Nodes()))
 	switch {
+	case g.Paths && !b.isAllInFlight() && g.owesMessage(b, links):
+		return Stranded
 	case barred && !all:
 		return ""
 	case g.w.Now()-g.since < reconnectTime:
@@ -352,7 +358,7 @@ func (g gathering) classify(b backlog) Kind {
 		return NoRoute
 	case all && slices.ContainsFunc(g.w.Ledger().Order, func(h *sim.History) bool {
 		return h.Dest == b.dest && reachable[h.At.Name()] && missing(h) && !h.Expires &&
-			slices.Contains(h.Visited, b.node)
+			slices.Contains(h.Visited, b.node) && (g.All || !g.astray[h])
 	}):
 		return Stranded
 	}
@@ -386,7 +392,18 @@ const surveyMessages = 6
 // Survey finds out from which brokers messages reach the only consumer of a queue, by sending some
 // in a clean copy of the network.
 func Survey(of *sim.World, queue message.Destination, consumerAt string) Reachable {
+	return runSurvey(of, queue, consumerAt).reachable
+}
+
+type surveyResult struct {
+	reachable Reachable
+	// lacksPath has the brokers of the missing messages that no static list has led astray.
+	lacksPath map[string]bool
+}
+
+func runSurvey(of *sim.World, queue message.Destination, consumerAt string) *surveyResult {
 	w := of.CleanCopy()
+	astray := watchStaticLists(w)
 	c := w.Client("consumer")
 	c.Connect(w.Node(consumerAt))
 	consume(c, queue)
@@ -402,10 +419,12 @@ func Survey(of *sim.World, queue message.Destination, consumerAt string) Reachab
 		w.Run(time.Second)
 	}
 	w.Run(time.Minute)
+	lacksPath := map[string]bool{}
 	for _, h := range w.Ledger().Order {
-		if len(h.Deliveries) == 0 {
-			reachable[h.At.Name()] = false
+		if name := h.At.Name(); len(h.Deliveries) == 0 {
+			reachable[name] = false
+			lacksPath[name] = lacksPath[name] || !astray[h]
 		}
 	}
-	return reachable
+	return &surveyResult{reachable, lacksPath}
 }

@@ -1,9 +1,11 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/bridge/options"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -18,7 +20,8 @@ const TooFar Kind = "too far"
 
 // direction is one direction of a connector.
 type direction struct {
-	from, to *sim.Node
+	from, to  *sim.Node
+	isReverse bool // it is the half of a duplex connector that leads to the connector's broker
 	*options.Options
 }
 
@@ -33,12 +36,53 @@ func directionsOf(w *sim.World, d message.Destination) (all directions) {
 		if l.To == nil || (!d.IsZero() && rules.Refuses(d) != "") {
 			continue
 		}
-		all = append(all, direction{l.From, l.To, l.Options})
+		all = append(all, direction{l.From, l.To, false, l.Options})
 		if l.Options.Duplex {
-			all = append(all, direction{l.To, l.From, l.Options})
+			all = append(all, direction{l.To, l.From, true, l.Options})
 		}
 	}
 	return all
+}
+
+// permitted returns the directions whose users may read and write a destination.
+func (all directions) permitted(d message.Destination) directions {
+	return slices.DeleteFunc(slices.Clone(all), func(x direction) bool {
+		reader, writer := x.UserName, cmp.Or(x.RemoteUserName, x.UserName)
+		if x.isReverse {
+			reader, writer = writer, reader
+		}
+		return !x.from.Permits(reader, access.Read, d) || !x.to.Permits(writer, access.Write, d)
+	})
+}
+
+// leadsAstray reports whether a static list draws a destination's messages from one broker to
+// another, whether or not a consumer is there. The list's subscription is advertised like a
+// consumer, so under a consumerTTL above 1 the list may be that of a connector further on.
+func (all directions) leadsAstray(from, to *sim.Node, d message.Destination) bool {
+	isStatic := func(x direction) bool { return options.NewRules(x.Options).Static.Matches(d) }
+	isStaticFurtherOn := func(x direction) bool {
+		return isStatic(x) && x.from != from && all.mustReach(to, x.from)
+	}
+	return slices.ContainsFunc(all, func(x direction) bool {
+		hearsFurther := isWithin(2, x.ConsumerTTL) && slices.ContainsFunc(all, isStaticFurtherOn)
+		return x.from == from && x.to == to && (isStatic(x) || hearsFurther)
+	})
+}
+
+// watchStaticLists returns the set of messages that a static list has drawn to another broker.
+func watchStaticLists(w *sim.World) (astray map[*sim.History]bool) {
+	astray = map[*sim.History]bool{}
+	if !slices.ContainsFunc(w.Links(), func(l sim.Link) bool {
+		return len(l.Options.StaticallyIncluded) > 0
+	}) {
+		return astray
+	}
+	w.Ledger().OnCross(func(x sim.Crossing) {
+		if d := x.Message.Destination; directionsOf(w, d).leadsAstray(x.From, x.To, d) {
+			astray[x.History] = true
+		}
+	})
+	return astray
 }
 
 func isWithin(hops int, ttl int32) bool { return ttl < 0 || hops <= int(ttl) }
@@ -65,11 +109,8 @@ func (all directions) mayReach(from, to *sim.Node) bool {
 
 // mustReach reports whether a consumer must get the messages of another broker. That takes a path
 // of Hopwire brokers on which all connectors route, or on which the message and the consumer's
-// advisory each pass all TTLs. A static list draws messages away from such a path.
+// advisory each pass all TTLs.
 func (all directions) mustReach(from, consumer *sim.Node) bool {
-	if slices.ContainsFunc(all, func(x direction) bool { return len(x.StaticallyIncluded) > 0 }) {
-		return from == consumer
-	}
 	routed := []*sim.Node{from}
 	for length := range len(from.World().Nodes()) {
 		at := []*sim.Node{from}
@@ -94,15 +135,8 @@ func (x direction) joinsHopwire() bool {
 }
 
 // followConsumers reports whether a queue's message must reach a consumer from wherever an earlier
-// consumer has left it. A messageTTL of 1 keeps every such message off its link.
+// consumer has left it.
 func (all directions) followConsumers(nodes []*sim.Node) bool {
-	isOneHop := func(x direction) bool { return !x.Routes() && !isWithin(2, x.MessageTTL) }
-	routes := func(x direction) bool { return x.Routes() }
-	hasTTL := func(x direction) bool { return !x.Routes() }
-	isMixed := slices.ContainsFunc(all, routes) && slices.ContainsFunc(all, hasTTL)
-	if len(nodes) > 2 && (isMixed || slices.ContainsFunc(all, isOneHop)) {
-		return false
-	}
 	return !slices.ContainsFunc(nodes, func(from *sim.Node) bool {
 		return slices.ContainsFunc(nodes, func(to *sim.Node) bool { return !all.mustReach(from, to) })
 	})
@@ -115,8 +149,9 @@ type distanceChecker struct {
 }
 
 type journey struct {
-	from, to *sim.Node
-	dest     message.Destination
+	from, to   *sim.Node
+	dest       message.Destination
+	isDelivery bool
 }
 
 func (c distanceChecker) crossed(x sim.Crossing) {
@@ -140,9 +175,25 @@ func (c distanceChecker) crossed(x sim.Crossing) {
 	}
 }
 
+// delivered applies the permissions too. A message that its receiver refuses has still crossed.
+func (c distanceChecker) delivered(d *sim.Delivery) {
+	h := d.History
+	if h.Dest.Kind != message.Queue || h != h.Origin || len(d.Path) == 0 || !d.DeadIn.IsZero() {
+		return
+	}
+	j := journey{from: c.nodeOf(d.Path[0]), to: d.Node, dest: h.Dest, isDelivery: true}
+	if j.from == nil || c.verified[j] {
+		return
+	}
+	c.verified[j] = true
+	if !directionsOf(c.w, j.dest).permitted(j.dest).mayReach(j.from, j.to) {
+		c.violate(TooFar, "delivered on %s by %v: %s", j.to.Name(), d.Path, h)
+	}
+}
+
 // nodeOf returns nil for the id of a broker that has lost its disk since.
-func (c distanceChecker) nodeOf(id message.BrokerID) *sim.Node {
-	for _, n := range c.w.Nodes() {
+func (m *Monitor) nodeOf(id message.BrokerID) *sim.Node {
+	for _, n := range m.w.Nodes() {
 		if n.ID() == id {
 			return n
 		}
@@ -166,7 +217,7 @@ func (m *Monitor) probe(topic message.Destination) {
 		}
 	}
 	probes := slices.Clone(m.w.Ledger().Order[first:])
-	links := directionsOf(m.w, topic)
+	links := directionsOf(m.w, topic).permitted(topic)
 	m.await(func() *Violation {
 		for _, s := range subscribers {
 			name, at := s.Client().Name(), s.Client().Node()

@@ -29,6 +29,8 @@ type generator struct {
 	kept    []string    // the targets whose subscriptions must miss nothing
 	ending  string      // further options of the final settle
 
+	allInReach     bool              // each broker's messages may go to every other broker
+	restricted     string            // the broker with permissions, or ""
 	events         []Event           // of a mesh
 	configurations map[string]string // what follows each broker's name in its command
 }
@@ -57,6 +59,7 @@ func (p Plan) Script() Script {
 	g.chooseEvents()
 	g.loopSubscribers()
 	g.applications()
+	g.movingWorker()
 	g.relays()
 	g.lastingFaults()
 	g.lostLinks()

@@ -79,7 +79,7 @@ func (g *generator) loopLinks() {
 // loopSubscribers generates subscribers that come and go in any order. Some of the first begin
 // while a link is down, so that their demand arrives by a detour.
 func (g *generator) loopSubscribers() {
-	if !g.Loops {
+	if !g.Loops && !g.Handwritten {
 		return
 	}
 	pair := pick(g.dice, g.pairs...)

@@ -31,7 +31,7 @@ func (g *generator) network() {
 			own+g.prioritize(name, own+g.virtual(name == fed)),
 			when(g.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", g.millis(5, 900, 900)),
 			g.virtual(name == fed), g.filePolicy())
-		g.add("broker %s%s", name, g.configurations[name])
+		g.add("broker %s%s%s", name, g.permissions(name), g.configurations[name])
 	}
 	g.links()
 }
@@ -45,6 +45,10 @@ func (g *generator) links() {
 	}
 	if g.Loops {
 		g.loopLinks()
+		return
+	}
+	if g.Handwritten {
+		g.handwrittenLinks()
 		return
 	}
 	ttl, partly := g.ttl(), g.has(Mixed) && g.some(30)
@@ -197,7 +201,7 @@ func (g *generator) linkOptions() string {
 		when(g.has(Durables) && g.some(20), "dynamicOnly=true") +
 		when(g.has(VirtualDemand), "useVirtualDestSubs=true"+
 			" dynamic=(>,topic://NEWS,topic://T,topic://FEED?forceDurable=true)") +
-		when(g.has(Static), "static=(%s)", strings.Join(g.queues, ","))
+		when(g.has(Static) && !g.Handwritten, "static=(%s)", strings.Join(g.queues, ","))
 }
 
 // link joins two brokers in both directions. rest is appended to each connector's name.

@@ -121,6 +121,8 @@ type Plan struct {
 	Outages bool
 	// Loops means loops with branches, and TTLs that just suffice. Draw never sets it; see withLoops.
 	Loops bool
+	// Handwritten means connectors that differ. Draw never sets it; see withHandwritten.
+	Handwritten bool
 	// Replicated gives some brokers a replicated store, and adds faults of its members. Draw never
 	// sets it, because such a run costs several others.
 	Replicated bool

@@ -20,6 +20,7 @@ type Search struct {
 	Hubs         bool      // see Plan
 	Outages      bool      // see Plan
 	Loops        bool      // see Plan
+	Handwritten  bool      // see Plan
 	Replicated   bool      // see Plan
 	Relays       bool      // see Plan
 	Lasting      bool      // see Plan
@@ -73,6 +74,9 @@ func (s Search) Script(seed uint64) Script {
 	}
 	if s.Loops {
 		p.withLoops()
+	}
+	if s.Handwritten {
+		p.withHandwritten()
 	}
 	if s.Relays {
 		p.withRelays()

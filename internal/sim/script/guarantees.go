@@ -63,6 +63,9 @@ func (s *Script) settle(l line) (err error) {
 	s.w.Run(time.Second)
 	s.retireGoneBrokers()
 	s.checkRequesters()
+	if l.has("silent") {
+		s.monitor.RequireSilence()
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		x := s.clients[name]
 		if !o.Probe.IsZero() && policy.Matches(x.spec.From, o.Probe) && x.spec.Durable == "" {
@@ -80,6 +83,9 @@ func (s *Script) settle(l line) (err error) {
 	}
 	s.w.Run(time.Second)
 	s.monitor.Settle(o)
+	if l.has("silent") {
+		s.monitor.RequireSilence()
+	}
 	for _, v := range s.Violations() {
 		s.printf("%s", v)
 	}

@@ -1,0 +1,96 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/sim"
+)
+
+// This file has the rule for a queue's message that an earlier consumer has drawn away from its
+// origin. If its present broker knows a consumer that the message could have reached from its
+// origin, the message goes there. Like ttl.go, it judges by the connectors alone.
+
+// owesMessage reports whether that rule sends one of a backlog's stored messages to the consumers.
+func (g gathering) owesMessage(b backlog, links directions) bool {
+	if b.node.Group() != nil { // Only a single broker's disk can be read.
+		return false
+	}
+	for _, stored := range b.node.Backlogs() {
+		isOwed := func(m *message.Message) bool { return g.mustFollow(m, b.node, links) }
+		if stored.Destination == b.dest && slices.ContainsFunc(stored.Messages, isOwed) {
+			return true
+		}
+	}
+	return false
+}
+
+// mustFollow reports whether a forwarded message has a path from its present broker to the
+// consumers. Their advisories must pass that path. Each broker on it must be within reach of the
+// message's origin, because that broker's own consumers could take the message.
+func (g gathering) mustFollow(m *message.Message, at *sim.Node, links directions) bool {
+	if len(m.BrokerPath) == 0 {
+		return false
+	}
+	origin := g.nodeOf(m.BrokerPath[0])
+	if origin == nil || !links.mustReach(origin, g.At) {
+		return false
+	}
+	// Without a policy, a message does not return against the static list that has drawn it away.
+	mayGoBack := g.Replays && !g.astray[g.w.Ledger().Send(m.ID)]
+	var extend func(path directions) bool
+	extend = func(path directions) bool {
+		last := at
+		if len(path) > 0 {
+			last = path[len(path)-1].to
+		}
+		if last == g.At {
+			return path.passesDemand()
+		}
+		return slices.ContainsFunc(links, func(x direction) bool {
+			isLoop := x.to == at || slices.ContainsFunc(path, func(y direction) bool { return y.to == x.to })
+			mayEnter := links.mustReach(origin, x.to)
+			if message.Visited(m.BrokerPath, x.to.ID()) {
+				mayEnter = mayGoBack
+			}
+			return x.from == last && x.joinsHopwire() && !isLoop && mayEnter &&
+				extend(append(slices.Clip(path), x))
+		})
+	}
+	return at != g.At && extend(nil)
+}
+
+// passesDemand reports whether the advisories of a consumer at the end of a path reach its start.
+func (path directions) passesDemand() bool {
+	isRoute := true
+	for i, x := range slices.Backward(path) {
+		isRoute = isRoute && x.Routes()
+		if !isRoute && !isWithin(len(path)-i, x.ConsumerTTL) {
+			return false
+		}
+	}
+	return true
+}
+
+// Restless is the kind of violation of brokers that exchange commands although they have no work.
+const Restless Kind = "restless"
+
+// quietTime is how long an idle network must be silent.
+const quietTime = 20 * time.Second
+
+// RequireSilence verifies that the brokers fall silent, apart from keep-alives, once the clients
+// have, and no queue has a message. It requires nothing if a client polls, or if messages stay.
+func (m *Monitor) RequireSilence() {
+	m.settling = true
+	for began := m.w.Now(); m.w.Now()-began < 3*reconnectTime; m.w.Run(quietTime) {
+		if at, _ := m.w.LastBridgeCommand(); m.w.Now()-at >= quietTime {
+			return
+		}
+	}
+	if backlogs, other := m.remaining(); len(backlogs) == 0 && other == "" &&
+		m.w.Now()-m.w.LastClientCommand() > 2*reconnectTime {
+		_, command := m.w.LastBridgeCommand()
+		m.violate(Restless, "no queue has a message, but the brokers still send %T %+[1]v", command)
+	}
+}
