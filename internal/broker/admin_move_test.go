@@ -163,7 +163,7 @@ func TestRetryReturnsDeadLettersOfQueuesOnly(t *testing.T) {
 
 func TestAMoveStopsBeforeATargetWouldDropMessages(t *testing.T) {
 	h := startedWithBacklog(t, queueQ, 3)
-	for _, to := range []message.Destination{topicNamed("T"), queueQ, queueNamed("A.>"),
+	for _, to := range []message.Destination{topicNamed("T"), queueNamed("A.>"),
 		topicNamed("ActiveMQ.Advisory.Queue"), {Kind: message.TempQueue, Name: "ID:x:1"}, {}} {
 		got := h.apply(admin.Request{Action: admin.Move, Queue: queueQ, To: to})
 		if got.err == nil || got.Done != 0 {
@@ -287,5 +287,29 @@ func TestAnOldClientCanAcknowledgeAMovedMessage(t *testing.T) {
 			w.ack(w.id, queueTo, id, how, message.TransactionID{})
 		}
 		h.crashAndRestart().wantQueueSize(queueTo, 0)
+	}
+}
+
+func TestAMoveToTheSameQueueReleasesOnlyForwardedMessages(t *testing.T) {
+	h := startedWithBacklog(t, queueQ, 2)
+	h.receive(peerP, 3, true)
+	h = h.crashAndRestart()
+	before := h.listed(queueQ)
+	release := admin.Request{Action: admin.Move, Queue: queueQ, To: queueQ}
+	if got := h.apply(release); got.Done != 1 || got.err != nil {
+		t.Fatalf("the first move: %+v", got)
+	}
+	if got := h.apply(release); got.Done != 0 || got.err != nil {
+		t.Errorf("the second move: %+v", got)
+	}
+	after := h.crashAndRestart().listed(queueQ)
+	if !slices.Equal(bodiesOf(after), bodiesOf(before)) {
+		t.Fatalf("got %v, want %v", bodiesOf(after), bodiesOf(before))
+	}
+	for i, m := range after {
+		if m.ID.String() != before[i].ID.String() || m.BrokerPath != nil ||
+			!m.OriginalDestination.IsZero() {
+			t.Errorf("got %+v from %+v", m, before[i])
+		}
 	}
 }

@@ -216,7 +216,7 @@ func TestEveryCommandNamesABrokerInTheSameWayAndSaysWhatItLeavesOut(t *testing.T
 		{exitUsage, "purge Q --all-brokers", `on 2 brokers \(3 messages, .*nothing was changed`},
 		{exitDone, "copy Q C --all-brokers", `^all brokers: queue://Q: 3 messages copied to queue://C`},
 		{exitFailed, "move Q C --id none --all-brokers", `no waiting message of queue://Q has that id`},
-		{exitFailed, "move Q Q --all-brokers", `\Ahopwire: queue://Q is both the source and the target`},
+		{exitFailed, "copy Q Q --all-brokers", `\Ahopwire: queue://Q is both the source and the target`},
 		{exitDone, "purge Q -b b -f", `2 messages deleted\nhopwire: other brokers have 1 message`},
 		{exitDone, "delete C --all-brokers -f", `^all brokers: 3 messages deleted\n\z`},
 		{exitFailed, "pause C --all-brokers", `no broker of the network has queue://C`},

@@ -57,6 +57,9 @@ func (c *importCommand) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	c.print(s.Out, report)
+	if note := report.ForwardedNote(); note != "" {
+		terminal.Fprintln(s.Out, note)
+	}
 	if c.DryRun {
 		terminal.Fprintf(s.Out, "found %s; nothing was written\n", report.Summary())
 	} else {

@@ -45,6 +45,9 @@ func importKahaDB(ctx context.Context, p Params) error {
 	for _, line := range report.Warnings {
 		log.Warn(line)
 	}
+	if note := report.ForwardedNote(); note != "" {
+		log.Info(note)
+	}
 	log.Info("imported KahaDB data", "total", report.Summary())
 	return nil
 }

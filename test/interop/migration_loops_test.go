@@ -211,12 +211,6 @@ func TestNoStepOfAMigrationMakesANetworkWithATTLWorse(t *testing.T) {
 				must.OK(t, os.RemoveAll(filepath.Join(b.Dir(), "data")))
 				b.Become(broker.Hopwire, nil)
 				b.Restart()
-				if i < len(brokers)-1 {
-					// While a link starts, ActiveMQ 6.3.1 may fail to advertise a new consumer, whatever its
-					// peer is (docs/about/guarantees.md). The reference rounds have no such start, so this
-					// round only lets the links settle, and is not counted.
-					playRound(t, d, brokers, referenceRounds+len(brokers)+i)
-				}
 				mixed = append(mixed, playRound(t, d, brokers, referenceRounds+i))
 			}
 			t.Logf("ActiveMQ alone: %+v\nafter replacing %s: %+v", alone, n.brokers, mixed)

@@ -105,12 +105,19 @@ type Result struct {
 	Rejected int64
 }
 
+// releases reports whether the request moves a queue's messages to that queue. It then selects only
+// those that a peer has forwarded, and they count as sent to this broker.
+func (r *Request) releases() bool { return r.Action == Move && r.To == r.Queue }
+
 // selectsAll reports whether the request is for the whole queue.
 func (r *Request) selectsAll() bool {
 	return r.Selector == nil && r.IDs == nil && r.Screen == nil && r.Skip == 0 && r.Limit == 0
 }
 
 func (r *Request) selects(e *queue.Entry) bool {
+	if r.releases() && len(e.Message.BrokerPath) == 0 {
+		return false
+	}
 	return (r.IDs == nil || r.IDs[e.Message.ID.String()]) && (r.Selector == nil ||
 		r.Selector.Matches(message.View{Message: e.Message, Redelivery: e.RedeliveryCount()}))
 }
@@ -164,7 +171,7 @@ func (r *Request) check(dests *dest.Registry) error {
 		return dests.NotFound(r.Queue)
 	case r.Action != Move && r.Action != Copy:
 		return nil
-	case r.To == r.Queue:
+	case r.To == r.Queue && r.Action == Copy:
 		return refuse("%s is both the source and the target; name another target", r.To)
 	case r.To.IsTemp() || r.To.IsAdvisory() || r.To.IsComposite() || r.To.IsPattern():
 		return refuse("the target %s must be one ordinary queue or topic", r.To)

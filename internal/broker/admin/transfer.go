@@ -51,6 +51,9 @@ func (s *Scan) isWanted(d *dest.Destination, m *message.Message) bool {
 
 // targetOf returns the destination that a message goes to, or nil if it stays.
 func (s *Scan) targetOf(m *message.Message) *dest.Destination {
+	if s.releases() {
+		return s.d
+	}
 	to := s.To
 	if s.Action == Retry {
 		// Publishing to a topic again would also reach the subscribers that have had the message.
@@ -92,7 +95,14 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 	if s.Action != Copy {
 		sender, _ = e.Arrival.(journal.Waiter)
 	}
-	s.a.dests.Resolve(m, s.a.journal.NextID(), func(t dest.Target) { t.Dest.Put(t.Message, sender) })
+	if s.releases() { // The queue's mirror or composite has made its copies already.
+		m.OriginalDestination = e.Message.OriginalDestination
+		m.RedeliveryCounter = e.RedeliveryCount()
+		s.a.dests.MarkCopied(m)
+		to.Put(m, sender)
+	} else {
+		s.a.dests.Resolve(m, s.a.journal.NextID(), func(t dest.Target) { t.Dest.Put(t.Message, sender) })
+	}
 	s.unsyncedBytes += m.Size()
 	s.last = dest.Target{Dest: to, Message: m}
 }

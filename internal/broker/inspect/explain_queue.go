@@ -258,6 +258,7 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 			row := x.add(v.Reason, labelOf(c.Sub), e)
 			x.describe(row, c.Sub)
 			x.describeGroupWait(row, c, e)
+			x.describeFormerOrigin(row, e.Message)
 			if v.Reason == message.SelectorNoMatch && row.Count == 1 && x.named != nil {
 				explainStringProperty(row, e.Message)
 			}
@@ -273,8 +274,8 @@ func (x *explainer) describeDetour(row *ExplainRow, e *queue.Entry) {
 	}
 	for _, b := range x.d.Bridges {
 		if b.Decide(x.d, e.Message, e.Redelivery, e.Arrived, x.now).Reason == message.TTLMessage {
-			row.Remark = "they take this detour because messageTTL keeps them from the consumers behind the " +
-				b.Label()
+			row.Remark = "they take this detour because messageTTL keeps them from the consumers" +
+				" behind the " + b.Label()
 			row.Remedy = message.TTLMessage.Releases()
 			return
 		}

@@ -390,7 +390,10 @@ member was last known to have every committed write. The list exits with 0 even 
 so use hopwire health for monitoring.`,
 	"move": `Moves the messages that are waiting in the queue, in their order. Messages that are in
 flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
-in exactly one of the two destinations. A message keeps its JMSMessageID.`,
+in exactly one of the two destinations. A message keeps its JMSMessageID.
+
+If the target is the queue itself, only the messages that another broker has forwarded are moved.
+They then count as sent to this broker, so that their earlier hops no longer hold them back.`,
 	"pause": `Consumers and bridges get no further messages. Producers can still send, and browsers can
 read. The pause outlasts a restart and a failover, until hopwire resume.`,
 	"producer": `Sends generated test messages, or the body given by --message or --payloadUrl.

@@ -58,7 +58,10 @@ func importedContent(ctx context.Context, b *config.Broker, progress func(string
 	case err != nil:
 		return "cannot import the KahaDB data, and does not start: " + err.Error()
 	case isRunning:
-		return "imports " + report.Summary() + from + ", as far as ActiveMQ has written it by now"
+		from += ", as far as ActiveMQ has written it by now"
+	}
+	if note := report.ForwardedNote(); note != "" {
+		from += "; " + note
 	}
 	return "imports " + report.Summary() + from
 }

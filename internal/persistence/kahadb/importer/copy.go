@@ -159,6 +159,10 @@ func (c *copier) copyDestination(ctx context.Context, d *kahadb.Destination) err
 			c.put(l, seq, m)
 			c.notePreparedAck(ackKey{entry: e}, l, seq, m)
 			item.Messages++
+			if len(m.BrokerPath) > 0 {
+				c.report.Forwarded++
+				c.report.ForwardedIn = cmp.Or(c.report.ForwardedIn, d.Name.Name)
+			}
 		} else if c.publish(l, subscribers, e, m, prioritized) {
 			item.Messages++
 		}

@@ -14,6 +14,10 @@ type Report struct {
 	// Messages counts queue and topic messages; a topic message counts once, however many
 	// subscriptions await it. Prepared counts prepared transactions.
 	Messages, Subscriptions, Prepared, Jobs int64
+	// Forwarded counts the queues' messages that another broker has forwarded. ForwardedIn is the
+	// first queue with such a message.
+	Forwarded   int64
+	ForwardedIn string
 
 	Warnings []string
 	// Skipped describes the first damaged places that AcceptLoss skipped. SkippedCount counts them
@@ -39,6 +43,17 @@ func (r *Report) Summary() string {
 	return fmt.Sprintf("%s, %s, %s, %s", plural.Of(r.Messages, "message"),
 		plural.Of(r.Subscriptions, "durable subscription"),
 		plural.Of(r.Prepared, "prepared transaction"), plural.Of(r.Jobs, "scheduled message"))
+}
+
+// ForwardedNote says what happens to the forwarded messages, or returns "" if there are none.
+func (r *Report) ForwardedNote() string {
+	if r.Forwarded == 0 {
+		return ""
+	}
+	return fmt.Sprintf("another broker has forwarded %d of the messages, for example in the queue %q;"+
+		" they follow their consumer once all brokers run Hopwire, and if hopwire explain then says that"+
+		" their origin is unknown, release them with hopwire move QUEUE QUEUE",
+		r.Forwarded, r.ForwardedIn)
 }
 
 // FileRanges returns the numbers of the item's files in the form "1-3, 7".
