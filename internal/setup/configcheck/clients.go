@@ -55,13 +55,7 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 // checkTrust finds a broker that ignores the claims of the peers that dial it, unless their user
 // may read and write all topics or is that of its own connector.
 func (r *Report) checkTrust(n *topology.Node) {
-	isDialled := func(b *topology.Bridge) bool { return !b.Reverse }
-	onlyDials := len(n.Out) > 0 && !slices.ContainsFunc(n.In, isDialled)
-	// Brokers that discover each other, as the chart's pods do, all dial with this connector.
-	sharesLogin := slices.ContainsFunc(n.Networks, func(c *config.Network) bool {
-		return c.Agent != nil && c.UserName != "" && c.RemoteUserName == ""
-	})
-	if n.Authorization != nil && n.PeerGroups == nil && !onlyDials && !sharesLogin {
+	if lacksPeerGroups(n) {
 		r.add(Risk, ClientsStay, n.Pos,
 			"this broker has roamingClients and an authorizationPlugin, but no peerGroups",
 			"client ids and durable subscriptions do not follow their clients over a peer's bridge,"+
@@ -69,6 +63,16 @@ func (r *Report) checkTrust(n *topology.Node) {
 				" connector here",
 			`set peerGroups="bridges" on <broker>, with only the bridges' users in that group`)
 	}
+}
+
+func lacksPeerGroups(n *topology.Node) bool {
+	isDialled := func(b *topology.Bridge) bool { return !b.Reverse }
+	onlyDials := len(n.Out) > 0 && !slices.ContainsFunc(n.In, isDialled)
+	// Brokers that discover each other, as the chart's pods do, all dial with this connector.
+	sharesLogin := slices.ContainsFunc(n.Networks, func(c *config.Network) bool {
+		return c.Agent != nil && c.UserName != "" && c.RemoteUserName == ""
+	})
+	return n.Authorization != nil && n.PeerGroups == nil && !onlyDials && !sharesLogin
 }
 
 // checkSameUsers finds a broker whose clients could not log in to a peer to which they may move, or

@@ -92,6 +92,7 @@ const (
 	RepeatsMissed   Rule = "repeats-missed"
 	UsersDiffer     Rule = "users-differ"
 	NoReplay        Rule = "no-replay"
+	Strands         Rule = "strands-messages"
 	NewReach        Rule = "new-reach"
 	RulesDiffer     Rule = "rules-differ"
 	CopiedTwice     Rule = "copied-twice"

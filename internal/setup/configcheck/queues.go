@@ -54,8 +54,17 @@ type queueFacts struct {
 	stranding map[*topology.Node][]string
 	// returning has those whose messages go back only to Hopwire brokers.
 	returning map[*topology.Node][]string
+	// deadEnd is the first bridge after which a message cannot follow its consumer, if there is one.
+	deadEnd *deadEnd
 	// newReach has, for each broker, those that it reaches only by routing.
 	newReach map[*topology.Node]map[*topology.Node]bool
+}
+
+// deadEnd is a bridge that draws messages away from a broker which reaches target. The receiver of
+// the messages never hears of the consumers on target.
+type deadEnd struct {
+	*topology.Bridge
+	target *topology.Node
 }
 
 // checkQueues follows the routes of the queues that the files name.
@@ -71,7 +80,7 @@ func (r *Report) checkQueues() {
 		followed[flow.Key()] = true
 		for _, target := range r.network.Nodes {
 			if firstOfItsKind {
-				facts.addDistances(flow, r.network.Nodes, target)
+				facts.addDistances(flow, r.network, target)
 			}
 			switch filter := target.Policy.Find(s.queue).Bridge; {
 			case filter.ReplayWhenNoConsumers || !flow.NeedsReplay(target):
@@ -90,12 +99,13 @@ func (r *Report) checkQueues() {
 			r.reportLowTTL(c, facts.tooShort[c])
 		}
 	}
+	r.reportDeadEnd(facts.deadEnd)
 	r.reportNewReach(facts.newReach)
 	r.checkDevices(facts.tooShort)
 }
 
 // addDistances compares the routes to one broker under the three readings of the TTLs.
-func (q *queueFacts) addDistances(flow *topology.Flow, all []*topology.Node,
+func (q *queueFacts) addDistances(flow *topology.Flow, network *topology.Network,
 	target *topology.Node) {
 	unlimited := flow.RoutesTo(target, topology.Unlimited)
 	if len(unlimited) == 1 {
@@ -103,7 +113,10 @@ func (q *queueFacts) addDistances(flow *topology.Flow, all []*topology.Node,
 	}
 	configured := flow.RoutesTo(target, topology.AsConfigured)
 	oneHop := flow.RoutesTo(target, topology.OneHop)
-	for _, from := range all {
+	if q.deadEnd == nil {
+		q.deadEnd = findDeadEnd(flow, network, target, configured)
+	}
+	for _, from := range network.Nodes {
 		route := unlimited[from]
 		switch {
 		case route == nil:
@@ -121,6 +134,38 @@ func (q *queueFacts) addDistances(flow *topology.Flow, all []*topology.Node,
 			q.newReach[from][target] = true
 		}
 	}
+}
+
+// findDeadEnd returns nil if there is none. routes are those to target.
+func findDeadEnd(flow *topology.Flow, network *topology.Network, target *topology.Node,
+	routes map[*topology.Node]*topology.Route) *deadEnd {
+	var knowsTarget map[*topology.Node]*topology.Route
+	for _, b := range network.Bridges {
+		if !flow.Carriage(b).Dynamic || routes[b.From] == nil || routes[b.To] != nil {
+			continue
+		}
+		if knowsTarget == nil {
+			knowsTarget = flow.RoutesTo(target, topology.OnlyConsumerTTL)
+		}
+		// checkDirections reports a bridge from whose receiver no path leads back.
+		if knowsTarget[b.To] == nil && (b.From != target || b.To.Downstream()[target]) {
+			return &deadEnd{b, target}
+		}
+	}
+	return nil
+}
+
+func (r *Report) reportDeadEnd(d *deadEnd) {
+	if d == nil {
+		return
+	}
+	r.caution(Strands, d.Connector.Pos,
+		fmt.Sprintf("these files can strand messages: %s forwards to %s, which never hears of the"+
+			" consumers on %s", d.From.Name, d.To.Name, d.target.Name),
+		fmt.Sprintf("if a consumer moves from %s to %s, the messages that it leaves behind stay on %[1]s",
+			d.To.Name, d.target.Name),
+		fmt.Sprintf("if consumers move between these brokers, add a connector from %s to %s",
+			d.To.Name, d.target.Name))
 }
 
 func (r *Report) reportNoReplay(level Level, n *topology.Node, queues []string, fate string) {
@@ -147,7 +192,17 @@ func (r *Report) reportLowTTL(c *config.Network, path []*topology.Bridge) {
 	from, to := path[0].From.Name, path[len(path)-1].To.Name
 	fix := fmt.Sprintf(`if they should, set networkTTL="%d" on every connector of that path`,
 		len(path))
-	if c.NoTTL && !c.Routed {
+	isHigher := func(b *topology.Bridge) bool {
+		exceeds := func(ttl int) bool { return ttl < 0 || ttl > len(path) }
+		return exceeds(b.Connector.ConsumerTTL) || exceeds(b.Connector.MessageTTL)
+	}
+	switch {
+	case r.anyBridge(func(c *config.Network) bool { return c.Routed }):
+		// A TTL on this path would cut off the routes that cross it.
+		fix = "if they should, " + r.routingEdit()
+	case slices.ContainsFunc(path, isHigher):
+		fix += ", but keep each TTL that is higher"
+	case c.NoTTL && !r.hasFarTTL():
 		fix += `, or routing="true" for any distance`
 	}
 	r.add(Risk, LowTTL, c.Pos,

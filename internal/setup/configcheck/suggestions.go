@@ -18,10 +18,13 @@ type Suggestion struct {
 	Brokers []string `json:"brokers"`
 	Effect  string   `json:"effect"`
 	Price   string   `json:"price"`
+
+	labels []string // of Brokers
 }
 
-// BrokerList returns the names of the brokers for a sentence.
-func (s Suggestion) BrokerList() string { return listOf(s.Brokers, maxListed) }
+// BrokerList returns the names of the brokers for a sentence. Brokers that share a name are
+// listed by their files.
+func (s Suggestion) BrokerList() string { return listOf(s.labels, maxListed) }
 
 // suggestions are in the order of how many applications they concern.
 var suggestions = []struct {
@@ -35,8 +38,7 @@ var suggestions = []struct {
 		Price: "a client id can be connected only once in the network, logins and subscriptions wait" +
 			" for the other brokers, and connectors without a TTL reach any distance"},
 		true, (*Report).lacksRoaming},
-	{Suggestion{Setting: "routing",
-		Edit: `give each network connector routing="true" and no TTL`,
+	{Suggestion{Setting: "routing", // Its edit depends on the network.
 		Effect: "messages reach their consumers over any path, even if a broken link makes that path" +
 			" longer than today's limit",
 		Price: "distant brokers share the queues and topics of the same name, and a consumer behind an" +
@@ -86,17 +88,39 @@ func (r *Report) suggest() {
 	if r.Verdict() == Refused { // the files may lack whatever has an error
 		return
 	}
+	namesakes := map[string]int{}
+	for _, n := range r.network.Nodes {
+		namesakes[n.Name]++
+	}
 	for _, s := range suggestions {
 		for _, n := range r.network.Nodes {
 			isLinked := len(n.In)+len(n.Out) > 0
 			if (isLinked || !s.needsNetwork) && s.appliesTo(r, n) {
 				s.Brokers = append(s.Brokers, n.Name)
+				label := n.Name
+				if namesakes[n.Name] > 1 {
+					label = n.File
+				}
+				s.labels = append(s.labels, label)
 			}
 		}
-		if len(s.Brokers) > 0 {
+		if len(s.Brokers) > 0 && r.adapt(&s.Suggestion) {
 			r.Suggestions = append(r.Suggestions, s.Suggestion)
 		}
 	}
+}
+
+// adapt completes a suggestion's edit for this network, and reports whether it has its effect here.
+func (r *Report) adapt(s *Suggestion) bool {
+	switch s.Setting {
+	case "roamingClients":
+		further, ok := r.furtherRoamingEdits()
+		s.Edit += further
+		return ok
+	case "routing":
+		s.Edit = r.routingEdit()
+	}
+	return true
 }
 
 func anyConnector(applies func(*config.Network) bool) func(*Report, *topology.Node) bool {
@@ -115,7 +139,9 @@ func (r *Report) lacksRoaming(n *topology.Node) bool { return !n.RoamingClients 
 // limitsHops reports whether a connector of a broker could cut off a path between the brokers.
 func (r *Report) limitsHops(n *topology.Node) bool {
 	longestPath := len(r.network.Nodes) - 1
-	isShort := func(ttl int) bool { return ttl >= 0 && ttl < longestPath }
+	// A route ends at any connector with a TTL, so once some connectors route, all must.
+	isMixed := longestPath > 1 && r.anyBridge(func(c *config.Network) bool { return c.Routed })
+	isShort := func(ttl int) bool { return isMixed || (ttl >= 0 && ttl < longestPath) }
 	return slices.ContainsFunc(n.Networks, func(c *config.Network) bool {
 		return !c.Routed && !c.StaticBridge && (isShort(c.ConsumerTTL) || isShort(c.MessageTTL))
 	})

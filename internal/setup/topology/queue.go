@@ -90,8 +90,12 @@ func filterShows(filter string, queue message.Destination) bool {
 		filter = network.ConsumerAdvisory + filter
 	}
 	topics := policy.List(message.Destination{Kind: message.Topic, Name: filter}.Split())
+	kind := "Queue."
+	if queue.IsTopic() {
+		kind = "Topic."
+	}
 	return topics.Matches(message.Destination{Kind: message.Topic,
-		Name: network.ConsumerAdvisory + "Queue." + queue.Name})
+		Name: network.ConsumerAdvisory + kind + queue.Name})
 }
 
 // TTLRule says how the TTLs of connectors are read.
@@ -102,6 +106,8 @@ const (
 	AsConfigured TTLRule = iota // connectors without a TTL route, unless --one-hop was given
 	OneHop                      // connectors without a TTL reach one hop, as in ActiveMQ
 	Unlimited                   // TTLs are ignored
+	// OnlyConsumerTTL is AsConfigured without the messageTTLs. It says how far a consumer is known.
+	OnlyConsumerTTL
 )
 
 // Flow is a network as the messages of one queue see it.
@@ -216,7 +222,7 @@ func (f *Flow) extend(b *Bridge, rest *Route, rule TTLRule) []*Route {
 	var out []*Route
 	add := func(r Route, demandHops int, routed bool) {
 		r.demandHops, r.routed = demandHops, routed
-		if !routed && c.MessageTTL >= 0 {
+		if !routed && c.MessageTTL >= 0 && rule != OnlyConsumerTTL {
 			r.spareHops = min(r.spareHops, c.MessageTTL-1)
 		}
 		if r.spareHops >= 0 {
@@ -224,7 +230,7 @@ func (f *Flow) extend(b *Bridge, rest *Route, rule TTLRule) []*Route {
 		}
 	}
 	hops := rest.demandHops + 1
-	routed := rule == AsConfigured && c.Routed && rest.routed && hops <= maxRoutedHops
+	routed := rule != OneHop && c.Routed && rest.routed && hops <= maxRoutedHops
 	if carriage.Dynamic && (routed || c.ConsumerTTL < 0 || hops <= c.ConsumerTTL) {
 		add(r, hops, routed)
 	}
