@@ -229,7 +229,8 @@ func (s *staged) isNamedBy(f *operate.MergedFinding) bool {
 	if f.Part != operate.DestinationPart || f.WaitsFor.For == operate.ForBridge {
 		said += " " + f.Text
 	}
-	isNamed := slices.ContainsFunc(s.culprits, func(c string) bool { return strings.Contains(said, c) })
+	isNamed := slices.ContainsFunc(s.culprits,
+		func(culprit string) bool { return strings.Contains(said, culprit) })
 	return isNamed && (s.reasons == "" || slices.Contains(strings.Fields(s.reasons), f.Reason))
 }
 

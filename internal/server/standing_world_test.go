@@ -50,7 +50,9 @@ func newManagedWorld(t *testing.T, first string) *managedWorld {
 	return w
 }
 
-func (w *managedWorld) keepTime() { time.Sleep(time.Until(time.UnixMilli(w.script.World().Wall()))) }
+func (w *managedWorld) keepTime() {
+	time.Sleep(time.Until(time.UnixMilli(w.script.World().Wall())))
+}
 
 // do runs f where it may use the world.
 func (w *managedWorld) do(f func()) {

@@ -1,6 +1,8 @@
 package consumer
 
 import (
+	"strings"
+
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/inflight"
@@ -8,7 +10,6 @@ import (
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
-	"strings"
 )
 
 // Transactions gives access to the transactions that one connection's commands may name. Package

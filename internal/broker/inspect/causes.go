@@ -51,7 +51,7 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 		steps = append(steps, "hopwire move "+from+" "+to+" --id="+advice.Argument(id))
 		row.Remedy = "set the message aside with " + strings.Join(steps, ", ") + " and " +
 			resumeCommand(x.d.Name) + "; " + forGood
-		row.Commands = append(steps, resumeCommand(x.d.Name))
+		row.Commands = slices.Concat(steps, []string{resumeCommand(x.d.Name)})
 	}
 	return row
 }

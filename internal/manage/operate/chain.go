@@ -135,8 +135,10 @@ func nextOfBridge(f *Finding, w Wait, first func(string, ...func(*Finding) bool)
 	switch {
 	case i >= 0:
 		return i
-	case f.Reason == string(message.TempGone): // Any broker on the way back may lack advisories.
-		return first("", func(g *Finding) bool { return g.Reason == string(message.DemandUnseen) })
+	case f.Reason == string(message.TempGone):
+		// The requests arrive, so a bridge further along the way back must hide their requesters.
+		return first("", func(g *Finding) bool { return g.Reason == string(message.DemandUnseen) },
+			func(g *Finding) bool { return g.Part == "bridge" && g.Reason == string(message.BridgeDown) })
 	case f.isDenial():
 		return first(w.Subject, isBridgeTo(w.Broker))
 	}

@@ -11,8 +11,8 @@ import (
 const (
 	deployFix = "run hopwire deploy DIR for all hosts; if the last deployment has failed, hopwire" +
 		" deploy --rollback DIR takes it back"
-	editedFix = "take the edit into the cluster's directory with hopwire deploy --fetch DIR, and then" +
-		" deploy; or discard the edit with hopwire deploy --overwrite DIR"
+	editedFix = "take the edit into the cluster's directory with hopwire deploy --fetch DIR, and" +
+		" then deploy; or discard the edit with hopwire deploy --overwrite DIR"
 )
 
 // deployedHost is a broker or a member that reports a deployment.

@@ -78,8 +78,9 @@ type Whereabouts struct {
 	SizeUnknown   bool                `json:"sizeUnknown,omitempty"`
 	Explanation   *manage.Explanation `json:"explanation,omitempty"`
 	// NoAdvisories means that the broker has advisorySupport="false".
-	NoAdvisories bool              `json:"noAdvisories,omitempty"`
-	Topic        *inspect.TopicUse `json:"topic,omitempty"` // nil for a queue, and before release 0.9.0
+	NoAdvisories bool `json:"noAdvisories,omitempty"`
+	// Topic is nil for a queue, and before release 0.9.0.
+	Topic *inspect.TopicUse `json:"topic,omitempty"`
 }
 
 // Unanswered is a broker whose answer is missing.

@@ -11,7 +11,7 @@ import (
 )
 
 // This file finds the topics whose messages a TTL, a list or a one-way bridge keeps from a
-// connected subscriber. The brokers' figures raise the suspicion, and their bridges must confirm it.
+// connected subscriber. The brokers' figures raise the suspicion, and their bridges confirm it.
 
 // maxWildcards limits the wildcards that each published topic of a map is compared with.
 const maxWildcards = 100
