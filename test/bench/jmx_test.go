@@ -17,7 +17,6 @@ var scrapeCPU = quantity{"CPU", "ms"}
 // reads all attributes of all queues, or of their consumers. Each queue has one consumer, which
 // holds one message.
 func TestMeasureJMX(t *testing.T) {
-	const warmUps, rounds = 2, 3 // the JVMs compile during the warm-ups
 	l := measuring(t)
 	l.heading()
 	l.columns("CPU for a scrape of all attributes", "ActiveMQ", "Hopwire")
@@ -37,6 +36,10 @@ func TestMeasureJMX(t *testing.T) {
 		queues = size
 		for _, kind := range [][2]string{{"queues", "destinationType=Queue,destinationName=*"},
 			{"consumers", "destinationType=Queue,endpoint=Consumer,*"}} {
+			warmUps, rounds := 2, 3                   // the JVMs compile during the warm-ups
+			if size > 500 && kind[0] == "consumers" { // ActiveMQ takes over a minute for one round
+				warmUps, rounds = 0, 1
+			}
 			all := make([]samples, len(brokers))
 			for range warmUps + rounds {
 				for i, b := range brokers {
