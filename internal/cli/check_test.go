@@ -214,6 +214,7 @@ func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 		Findings []struct {
 			Level, Rule, File, Text, Consequence, Fix string
 			Line, Column                              int
+			StrictOnly                                bool
 		}
 	}
 	files := star(t, "")
