@@ -47,7 +47,7 @@ func (s *Session) filterFedQueues(m *message.Message) {
 			}
 			continue
 		}
-		if s.hello.HopwireLevel == 0 {
+		if s.hello.HopwireLevel == 0 || f == network.CopiedOnTheWay {
 			continue
 		}
 		if next := s.passOnFed(f, m); next.Reach != network.Nowhere {

@@ -183,6 +183,9 @@ func (f *feeding) annotate(t Target, copies []virtual.Target) {
 			all = slices.Clip(f.fed)
 		}
 		all = append(all, f.copiedFrom(d, copies)...)
+		if f.m.Destination.IsTopic() && len(f.m.BrokerPath) > 0 {
+			all = append(all, network.CopiedOnTheWay)
+		}
 	case len(d.Bridges) > 0 || slices.ContainsFunc(d.PeerBindings, isForPeer):
 		all = slices.Clip(f.fed)
 		for _, c := range copies {

@@ -118,6 +118,11 @@ type FedQueue struct {
 	Linked BrokerSet
 }
 
+// CopiedOnTheWay is an entry among the fed queues of a topic's copy that was not made on the
+// message's origin. Other brokers may have made the same copy. The entry names no queue, and stays
+// on the broker that has made the copy.
+var CopiedOnTheWay = FedQueue{Queue: message.Destination{Kind: message.Queue, Name: ">"}}
+
 // Covers reports whether the copy reaches the consumers behind a subscription.
 func (f FedQueue) Covers(s *Subscription) bool {
 	return f.Reach.Covers(s) || f.Linked.Has(HashOf(s.Info.BrokerPath[0]))

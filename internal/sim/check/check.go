@@ -107,6 +107,7 @@ type Monitor struct {
 	// forwardedTo has the broker to which each destination has last forwarded a message.
 	forwardedTo map[place]*sim.Node
 	astray      map[*sim.History]bool // see watchStaticLists
+	arrived     map[arrival]bool
 	// marks is the mesh for judging redelivered flags. A broker with roamingClients sets those even if
 	// no subscriber moves. It is nil if there is no such broker.
 	marks *mesh
@@ -115,7 +116,8 @@ type Monitor struct {
 // Watch starts checking a world's guarantees.
 func Watch(w *sim.World, extras Extras) *Monitor {
 	m := &Monitor{w: w, consumers: map[place]*sim.Client{},
-		forwardedTo: map[place]*sim.Node{}, allowed: Allowances{}, astray: watchStaticLists(w)}
+		forwardedTo: map[place]*sim.Node{}, allowed: Allowances{}, astray: watchStaticLists(w),
+		arrived: map[arrival]bool{}}
 	x := baseChecker{m}
 	if extras.Roaming || slices.ContainsFunc(w.Nodes(), (*sim.Node).Roams) {
 		m.marks = newMesh(x)
@@ -143,6 +145,7 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	}
 	w.Ledger().OnCross(func(x sim.Crossing) {
 		m.forwardedTo[place{x.From, x.Message.Destination}] = x.To
+		m.arrived[arrival{x.Message.ID, place{x.To, x.Message.Destination}}] = true
 	})
 	for _, c := range m.checkers {
 		w.Ledger().OnCross(c.crossed)

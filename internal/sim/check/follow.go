@@ -12,6 +12,12 @@ import (
 // origin. If its present broker knows a consumer that the message could have reached from its
 // origin, the message goes there. Like ttl.go, it judges by the connectors alone.
 
+// arrival is a message that has crossed a bridge to a place.
+type arrival struct {
+	id message.MessageID
+	place
+}
+
 // owesMessage reports whether that rule sends one of a backlog's stored messages to the consumers.
 func (g gathering) owesMessage(b backlog, links directions) bool {
 	if b.node.Group() != nil { // Only a single broker's disk can be read.
@@ -30,7 +36,8 @@ func (g gathering) owesMessage(b backlog, links directions) bool {
 // consumers. Their advisories must pass that path. Each broker on it must be within reach of the
 // message's origin, because that broker's own consumers could take the message.
 func (g gathering) mustFollow(m *message.Message, at *sim.Node, links directions) bool {
-	if len(m.BrokerPath) == 0 {
+	// A rule of this broker may have made the message as a copy, which its origin never had.
+	if len(m.BrokerPath) == 0 || !g.arrived[arrival{m.ID, place{at, m.Destination}}] {
 		return false
 	}
 	origin := g.nodeOf(m.BrokerPath[0])

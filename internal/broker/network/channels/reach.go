@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
+	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
@@ -34,7 +35,10 @@ const (
 	// forget them all, and those that are still needed are asked again.
 	maxStandingBytes = 2 << 20
 	maxReachBytes    = 64 << 10 // of one query
-	maxReachHops     = 64
+	// roleWait is how long the peer of a one-way link is given to say on a link of its own that it is
+	// a spoke. The wait only spares a spoke the carriesCommand.
+	roleWait     = 5 * time.Second
+	maxReachHops = 64
 )
 
 // Origin is the broker to which a message was sent.
@@ -60,6 +64,9 @@ type reachQuery struct {
 	Distance int `json:"distance,omitempty"`
 	// IsRouted means that those links route. The two numbers then no longer change.
 	IsRouted bool `json:"routed,omitempty"`
+	// IsUnproven means that the query has crossed a link that is not trusted, so the name of the
+	// origin counts for this query alone.
+	IsUnproven bool `json:"unproven,omitempty"`
 }
 
 type reachAnswer struct {
@@ -92,8 +99,9 @@ type linkReach struct {
 	answered []reachAnswer       // the peer's queries, with this broker's answers
 	// The sizes of those queries; see maxStandingBytes.
 	askedBytes, answeredBytes int
-	// The peer has said on this link that it is a spoke, or that it is none; see Link.NotePeerRole.
-	peerIsSpoke, peerHasOthers bool
+	// peerIsSpoke is what the peer has said on this link; see Link.NotePeerRole. knowsRole means that
+	// it has said its role, or has had the time to say it on another link.
+	peerIsSpoke, knowsRole bool
 	// carriesAll and peerCarriesAll are the last carriesCommand in each direction.
 	carriesAll, peerCarriesAll bool
 }
@@ -104,7 +112,7 @@ func (l *Link) NotePeerRole(isSpoke bool) {
 	d := l.table.Distances
 	d.hasChanged = d.hasChanged || (l.reach.peerIsSpoke && !isSpoke)
 	l.reach.peerIsSpoke = isSpoke
-	l.reach.peerHasOthers = !isSpoke
+	l.reach.knowsRole = true
 	d.Review()
 }
 
@@ -134,6 +142,11 @@ func (d *Distances) addSource(l *Link) {
 			return x.Closed && (x.Peer == l.Peer || !d.t.directory.Counts(x.Peer))
 		})
 		d.sources = append(d.sources, l)
+	} else if !l.Terms.Routed {
+		d.t.rt.After(roleWait, func() {
+			l.reach.knowsRole = true
+			d.Review()
+		})
 	}
 	d.Review()
 }
@@ -198,7 +211,7 @@ func (d *Distances) onReachQuery(l *Link, body string) (valid bool) {
 	if q.MaxHops > maxReachHops || q.Distance < 0 || q.Distance > maxReachHops {
 		return false
 	}
-	if q.Origin.Name != "" && l.Trusted {
+	if q.Origin.Name != "" && l.Trusted && !q.IsUnproven {
 		d.t.directory.NoteFormer(q.Origin.ID, q.Origin.Name)
 	}
 	r := &l.reach
@@ -217,17 +230,18 @@ func (d *Distances) onReachAnswer(l *Link, body string) (valid bool) {
 	if json.Unmarshal([]byte(body), &a) != nil {
 		return false
 	}
-	if before, isAsked := l.reach.asked[a.Query]; isAsked && before != a.IsReached {
+	if _, isAsked := l.reach.asked[a.Query]; isAsked {
 		l.reach.asked[a.Query] = a.IsReached
-		d.hasChanged = true
-		d.Review()
 	}
+	d.hasChanged = true // If the query has been forgotten, the messages must cause it again.
+	d.Review()
 	return true
 }
 
 // answer sends the result of a peer's query, if that has changed.
 func (d *Distances) answer(l *Link, a *reachAnswer) {
 	q := a.Query
+	q.IsUnproven = q.IsUnproven || !l.Trusted
 	// A peer learns nothing about a queue whose messages may not cross its link.
 	mayCross := l.accepts(q.queue())
 	if q.Distance > 0 {
@@ -303,7 +317,7 @@ func (d *Distances) Review() {
 // announceCarriage sends a carriesCommand if it has changed. Only a link with a TTL in a loop needs
 // one, so both of its brokers must have further peers.
 func (d *Distances) announceCarriage(l *Link) {
-	mayBeSpoke := l.LeadsToSpoke() || (l.Receives && !l.reach.peerHasOthers)
+	mayBeSpoke := l.LeadsToSpoke() || !l.reach.knowsRole
 	if !l.Forwards || l.Terms.Routed || mayBeSpoke || !d.t.RelaysRoutes() {
 		return
 	}

@@ -34,7 +34,7 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	if !n.sub.Routed && (v.Reason == message.TTLMessage || v.Reason == message.OtherRoute) {
 		n.isHeldByTTL = true
 		if n.p.candidate.awaitsConsumers && dest.IsFinalRefusal(v) {
-			v.Wake = message.WakeConsumers
+			v = n.awaitConsumers(v)
 		}
 	}
 	if v.Outcome == message.Deliver && n.yields(d, e, now) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -25,6 +26,10 @@ func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool
 	if l == nil || k.kind == sentHere || !k.dest.IsPlainQueue() || len(k.m.BrokerPath) == 0 {
 		return false, false
 	}
+	// The origin never had such a copy, and the peer may have made one of its own.
+	if slices.Contains(network.FedQueues(k.m), network.CopiedOnTheWay) {
+		return false, false
+	}
 	origin := k.p.originOf(k.m)
 	isSuccessor = origin.Is(l.Peer, l.PeerName)
 	switch {
@@ -36,6 +41,35 @@ func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool
 	}
 	reaches = l.Reaches(origin, k.dest.Name)
 	return reaches, reaches && isSuccessor
+}
+
+// awaitConsumers returns the refusal of a message that only the local consumers keep here. While
+// one of them takes every message, the backlog need not be examined at each change of consumers.
+func (n *subscription) awaitConsumers(v message.Decision) message.Decision {
+	if len(n.cursors) == 1 && n.hasUnselectiveRival() {
+		n.awaitsLocal = true
+	} else {
+		v.Wake = message.WakeConsumers
+	}
+	return v
+}
+
+// wakeIfDeserted offers those messages again when no such consumer is left.
+func (n *subscription) wakeIfDeserted() {
+	if n.awaitsLocal && (len(n.cursors) != 1 || !n.hasUnselectiveRival()) {
+		n.awaitsLocal = false
+		n.p.rt.Soon(func() { n.p.Wake(n.sub.Info.ID) })
+	}
+}
+
+// hasUnselectiveRival reports whether the subscription's only queue has or expects a local consumer
+// without a selector.
+func (n *subscription) hasUnselectiveRival() bool {
+	d := n.cursors[0].dest
+	takesAll := func(c dest.Consumer) bool { return c.Info().Selector == "" }
+	expected := n.p.consumers.Expected(d)
+	return slices.ContainsFunc(d.Consumers, takesAll) ||
+		(expected != nil && n.shares() && takesAll(expected))
 }
 
 func (p *Peering) originOf(m *message.Message) channels.Origin {

@@ -42,6 +42,7 @@ type subscription struct {
 	awaitsRelease bool   // its gate has closed for dest.Durable.Hold
 	linkFull      bool   // the bridge takes no more until Settle or Ready
 	isHeldByTTL   bool   // it has refused a message for the messageTTL; see distancesChanged
+	awaitsLocal   bool   // it has left such a message to the local consumers; see awaitConsumers
 	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
 	byQueue map[message.Destination]int
 

@@ -27,6 +27,7 @@ func (n *subscription) Gate(now time.Duration) message.Decision {
 		n.awaitsRelease = true
 		return message.RefusedUntilReady(message.Rerouting)
 	}
+	n.wakeIfDeserted() // The queue checks the gates after each change of its consumers.
 	v := n.sub.Filter.Gate(now)
 	if v.Outcome == message.Deliver && !n.hasCapacity() {
 		return message.RefusedUntilReady(message.RemoteWindowFull)

@@ -66,7 +66,8 @@ func (d *Directory) FormerOrigin(m *message.Message) string {
 func (d *Directory) HasUnknownOrigin(m *message.Message) bool {
 	id, name := m.BrokerPath[0], d.FormerOrigin(m)
 	isLinked := slices.ContainsFunc(d.links, func(l Link) bool { return l.Peer.ID == id })
-	hasSuccessor := name != "" && (name == d.rt.Name || d.lastByName[name] != nil)
+	namesake := d.lastByName[name]
+	hasSuccessor := name != "" && (name == d.rt.Name || (namesake != nil && d.Counts(namesake.id)))
 	return id != d.rt.ID && !d.Counts(id) && !isLinked && !hasSuccessor
 }
 
