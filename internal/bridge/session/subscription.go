@@ -37,6 +37,7 @@ type demandSub struct {
 	accepted    bool        // the peer has accepted a message, so sends may be asynchronous
 	settlements settlements // not yet passed to the local broker
 	hasYielded  bool        // it has left a queue's message to another subscription; see ttl.go
+	strands     bool        // see NoteStranded
 	awaitsOlder bool        // see renewStale
 	dirty       bool        // it is in Session.dirty
 	awaitsRoom  bool        // it is in a list of Session.turns, or is a follower

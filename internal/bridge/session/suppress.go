@@ -69,11 +69,23 @@ func (d *demandSub) mayReplace(x *demandSub) bool {
 	if d.Dest.IsQueue() && len(d.path) > len(x.ShortestPath()) {
 		return false
 	}
+	if d.strands && x.session.comparesPaths() && d.session.peer.ID != x.session.peer.ID {
+		return false
+	}
 	// Other routes, and the messages that name their targets, depend on a link that routes.
 	if x.session.table.Routed && !d.session.table.Routed {
 		return false
 	}
 	return (d.Durable || !x.Durable) && d.Origin == x.Origin && (!d.Far() || d.rank() == x.rank())
+}
+
+// NoteStranded implements network.SuppressingFilter. The paths that are otherwise as good as this
+// one may take the message, so they are no duplicates any more.
+func (d *demandSub) NoteStranded() {
+	if !d.strands {
+		d.strands = true
+		d.session.group.reconsider(d.Dest)
+	}
 }
 
 // suppressDuplicates suppresses the subscriptions that d, which has just opened, makes duplicates.

@@ -166,6 +166,12 @@ type SelectiveFilter interface {
 	Lookup() message.Lookup
 }
 
+// SuppressingFilter is a Filter whose subscription may have suppressed other paths to its consumers.
+type SuppressingFilter interface {
+	// NoteStranded says that a message which no local consumer wants may not take this path.
+	NoteStranded()
+}
+
 // Candidate is one queue entry as a Filter sees it.
 type Candidate interface {
 	Message() *message.Message

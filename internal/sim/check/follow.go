@@ -53,7 +53,9 @@ func (g gathering) mustFollow(m *message.Message, at *sim.Node, links directions
 			last = path[len(path)-1].to
 		}
 		if last == g.At {
-			return path.passesDemand()
+			// A broker knows only its best route to another broker, and that route may lead back.
+			isRoute := len(path) > 1 && path[0].Routes()
+			return path.passesDemand() && (mayGoBack || !isRoute)
 		}
 		return slices.ContainsFunc(links, func(x direction) bool {
 			isLoop := x.to == at || slices.ContainsFunc(path, func(y direction) bool { return y.to == x.to })

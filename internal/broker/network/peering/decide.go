@@ -37,6 +37,9 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 			v = n.awaitConsumers(v)
 		}
 	}
+	if v.Reason == message.TTLMessage || v.Reason == message.ReplayOff {
+		n.noteIfStranded(d, e)
+	}
 	if v.Outcome == message.Deliver && n.yields(d, e, now) {
 		v = message.RefusedUntilConsumersChange(message.RemoteWindowFull)
 		v.At = now + rivalCheck

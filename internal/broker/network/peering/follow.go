@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -41,6 +42,18 @@ func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool
 	}
 	reaches = l.Reaches(origin, k.dest.Name)
 	return reaches, reaches && isSuccessor
+}
+
+// noteIfStranded lets the bridges open the other paths to the subscription's consumers, for a
+// message that it has refused. No detour helps if those consumers are on the peer itself.
+func (n *subscription) noteIfStranded(d *dest.Destination, e *queue.Entry) {
+	if n.sub.Routed || len(n.sub.Info.BrokerPath) < 2 {
+		return
+	}
+	f, ok := n.sub.Filter.(network.SuppressingFilter)
+	if ok && !hasLocalConsumer(d, e.Message, e.RedeliveryCount(), true) {
+		f.NoteStranded()
+	}
 }
 
 // awaitConsumers returns the refusal of a message that only the local consumers keep here. While
