@@ -21,7 +21,7 @@
 //	network/clientids  client ids that are unique in a network
 //	deadletter         dead letter queues
 //	dest               queues, topics, durable subscriptions, virtual destinations, the temp store
-//	network/roaming    claims, notices and questions that reach all brokers
+//	network/roaming    claims and broadcasts that reach all brokers
 //	network/channels   the links that carry them
 //	network/peers      the table of other brokers
 //	conn               the table of connections

@@ -37,7 +37,7 @@ type holder struct {
 	rival *roaming.Connection // the connection to which a login has lost, or nil
 	// next are the logins that wait for this one, whose client has closed its connection.
 	next    []func()
-	refused []roaming.Stamp // of the later logins that this login has kept out
+	refused []roaming.ConnectTime // of the later logins that this login has kept out
 }
 
 // Table has the client ids of one broker's connections.
@@ -77,10 +77,10 @@ func isGenerated(info *message.ConnectionInfo) bool {
 
 func (t *Table) newHolder(c *conn.Conn, info *message.ConnectionInfo, user string) *holder {
 	return &holder{conn: c, Claim: roaming.Claim{
-		ClientID: keyPrefix + info.ClientID,
-		Login:    user,
-		State:    roaming.Connecting,
-		Stamp:    t.network.NextStamp(0),
+		ClientID:    keyPrefix + info.ClientID,
+		Login:       user,
+		State:       roaming.Connecting,
+		ConnectTime: t.network.NextConnectTime(0),
 		Connection: &roaming.Connection{ID: info.ID, Address: c.Remote.Address, Broker: t.rt.Name,
 			Resumes: info.FailoverReconnect, Steals: c.Remote.LinkStealing},
 	}}
@@ -106,8 +106,8 @@ func (t *Table) Claim(c *conn.Conn, info *message.ConnectionInfo, user string,
 	t.pending[key] = h
 	finish := func(bool) {
 		if h.rival != nil {
-			// The stamps may be wrong about which attempt of a failover client is its last. It survives a
-			// closed connection, but not a refusal.
+			// The connect times may be wrong about which attempt of a failover client is its last. It
+			// survives a closed connection, but not a refusal.
 			if h.rival.ID == info.ID && info.FailoverReconnect {
 				c.Close("replaced by another connection of the same client")
 			}
@@ -238,7 +238,7 @@ func (t *Table) judgeAfterInput(h *holder, c *roaming.Claim, from roaming.Route,
 			t.close(h, c)
 		default:
 			refusal := current.Claim
-			refusal.Refuses = c.Stamp
+			refusal.Refuses = c.ConnectTime
 			t.network.Answer(from, refusal)
 		}
 		answered()
@@ -261,19 +261,19 @@ func (t *Table) judgeLogin(h *holder, c *roaming.Claim, from roaming.Route) {
 		// That connection may have closed since. If not, its broker answers this login's claim, which
 		// it has missed if their link is new.
 		t.network.Answer(from, h.Claim)
-	case c.Refuses != 0 && c.Refuses != h.Stamp:
+	case c.Refuses != 0 && c.Refuses != h.ConnectTime:
 		// This answers an earlier login, whose claim took a second path. The connection may have closed
 		// since. If not, its broker answers this login too.
 	case c.State != roaming.Connecting:
 		if !replaces(&h.Claim, c) { // else that broker closes its connection
 			h.rival = c.Connection
 		}
-	case slices.Contains(h.refused, c.Stamp) && !from.Flooded: // the refusal is on its way
+	case slices.Contains(h.refused, c.ConnectTime) && !from.Flooded: // the refusal is on its way
 	case from.Flooded && t.outranked[c.ClientID] > 0 && h.goesBefore(c):
 		// If the later login won again, two applications that retry within a round trip would keep each
 		// other out for ever. Every release yields to an open connection, so the answer describes one.
 		// The answer arrives before the echo of that flood.
-		h.refused = append(h.refused, c.Stamp)
+		h.refused = append(h.refused, c.ConnectTime)
 		asOpen := h.Claim
 		asOpen.State = roaming.Connected
 		t.network.Answer(from, asOpen)
@@ -298,8 +298,8 @@ func (t *Table) noteOutranked(key string) {
 
 // goesBefore reports whether one broker would have admitted this login, and refused a later one.
 func (h *holder) goesBefore(c *roaming.Claim) bool {
-	isWaiting := !h.conn.Closed && !h.conn.YieldsClientID
-	return isWaiting && h.Stamp < c.Stamp && !c.Connection.Resumes && !replaces(c, &h.Claim)
+	waitsLonger := !h.conn.Closed && !h.conn.YieldsClientID && h.ConnectTime < c.ConnectTime
+	return waitsLonger && !c.Connection.Resumes && !replaces(c, &h.Claim)
 }
 
 // outranks orders two simultaneous logins. A failover client has had the id until now, so it goes
@@ -308,21 +308,21 @@ func outranks(a, b *roaming.Claim) bool {
 	if a.Connection.Resumes != b.Connection.Resumes && a.Connection.ID != b.Connection.ID {
 		return a.Connection.Resumes
 	}
-	return a.Stamp >= b.Stamp // with equal stamps both are refused, and neither answers
+	return a.ConnectTime >= b.ConnectTime // in a tie both are refused, and neither answers
 }
 
 // keepOne decides between two open connections, which a partition has allowed.
 func (t *Table) keepOne(h *holder, c *roaming.Claim, from roaming.Route) {
 	// A client's reconnect is later than its first connection, even if that broker's clock is ahead.
-	// The new stamp makes the other broker agree.
+	// The new connect time makes the other broker agree.
 	isSameClient := h.Connection.ID == c.Connection.ID && h.Login == c.Login
 	if isSameClient && h.Connection.Resumes && !c.Connection.Resumes {
-		h.Stamp = max(h.Stamp, t.network.StampAfter(c.Stamp))
+		h.ConnectTime = max(h.ConnectTime, t.network.ConnectTimeAfter(c.ConnectTime))
 	}
 	var keepsOwn bool
-	if h.Stamp < c.Stamp {
+	if h.ConnectTime < c.ConnectTime {
 		keepsOwn = !replaces(c, &h.Claim)
-	} else if h.Stamp > c.Stamp {
+	} else if h.ConnectTime > c.ConnectTime {
 		keepsOwn = replaces(&h.Claim, c)
 	}
 	if keepsOwn {

@@ -12,20 +12,19 @@ const idStep = 2
 // maxBatchBytes limits the client ids and logins of a batch, which a client can make long.
 const maxBatchBytes = 64 << 10
 
-// batch is the state of Network.inBatch.
 type batch struct {
 	isOpen bool
 	links  []*neighbour // those that may have unsent claims
 	floods int          // for channels.Table.NoteFlood, whose check must not overtake them
 }
 
-// unsentClaims is the command to which the next claim on a link may be added.
+// unsentClaims is a link's command that is not sent yet, so that further claims can be added to it.
 type unsentClaims struct {
 	*command // nil if there is none
 	bytes    int
 }
 
-// inBatch joins the claims that f floods.
+// inBatch calls f, and combines the claims that f floods into one command for each link.
 func (w *Network) inBatch(f func()) {
 	if w.batch.isOpen {
 		f()
@@ -43,7 +42,7 @@ func (w *Network) inBatch(f func()) {
 	}
 }
 
-// addToBatch reports whether it has taken over the sending of a flood.
+// addToBatch adds a flooded claim to the open batch. If it returns false, the caller must send x.
 func (w *Network) addToBatch(n *neighbour, x *command) bool {
 	// Releases that send no lists of direct peers would read only the first claim.
 	if !w.batch.isOpen || x.Claim == nil || x.Echo || !w.channels.SendsLists(n.Peer) {
@@ -86,7 +85,7 @@ func (c *Claim) nameBytes() int {
 	return bytes
 }
 
-// onClaims handles a flooded claim, and those that have come with it.
+// onClaims handles a flooded claim, and the other claims of its batch (command.More).
 func (w *Network) onClaims(from *neighbour, x *command) (valid bool) {
 	more := x.More
 	if more == nil {

@@ -16,42 +16,42 @@ import (
 // Releases before 0.7.0 wait no longer for the whole echo.
 const AnswerTime = 2 * time.Second
 
-// Stamp orders the connections of one client id. It is the network's time of the connect in
+// ConnectTime orders the connections of one client id. It is the network's time of the connect in
 // milliseconds, followed by 16 bits that tell brokers apart. 0 is older than all others.
-type Stamp int64
+type ConnectTime int64
 
 const (
-	brokerBits = 16
-	maxStamp   = 1 << 62
+	brokerBits     = 16
+	maxConnectTime = 1 << 62
 )
 
-// NextStamp returns the stamp of a connect that happens now, or just after another if that is
-// later.
-func (w *Network) NextStamp(after Stamp) Stamp {
-	return max(w.stampAt(Stamp(w.channels.Clock.Millis())), w.StampAfter(after))
+// NextConnectTime returns the ConnectTime of a connect that happens now. The result is later than
+// after.
+func (w *Network) NextConnectTime(after ConnectTime) ConnectTime {
+	return max(w.timeAt(ConnectTime(w.channels.Clock.Millis())), w.ConnectTimeAfter(after))
 }
 
-// StampAfter returns the lowest stamp of this broker that is certain to be above another.
-func (w *Network) StampAfter(earlier Stamp) Stamp { return w.stampAt(earlier>>brokerBits + 1) }
+// ConnectTimeAfter returns this broker's lowest ConnectTime that is certain to be later than t.
+func (w *Network) ConnectTimeAfter(t ConnectTime) ConnectTime { return w.timeAt(t>>brokerBits + 1) }
 
-func (w *Network) stampAt(ms Stamp) Stamp {
-	return ms<<brokerBits | Stamp(hashOf(string(w.rt.ID))%(1<<brokerBits))
+func (w *Network) timeAt(ms ConnectTime) ConnectTime {
+	return ms<<brokerBits | ConnectTime(hashOf(string(w.rt.ID))%(1<<brokerBits))
 }
 
-// WallTimeOf returns the time of a stamp on this broker's wall clock, in milliseconds since 1970.
-func (w *Network) WallTimeOf(s Stamp) int64 {
-	return int64(s>>brokerBits) - w.channels.Clock.LeadMs()
+// WallTimeOf returns a connect time by this broker's wall clock, in milliseconds since 1970.
+func (w *Network) WallTimeOf(t ConnectTime) int64 {
+	return int64(t>>brokerBits) - w.channels.Clock.LeadMs()
 }
 
 // ClockLeadMs returns how far the network's clock is ahead of this broker's wall clock.
 func (w *Network) ClockLeadMs() int64 { return w.channels.Clock.LeadMs() }
 
-// Valid reports whether a peer's stamp leaves room for later ones.
-func (s Stamp) Valid() bool { return s >= 0 && s < maxStamp }
+// Valid reports whether a connect time from a peer is low enough to leave room for later ones.
+func (t ConnectTime) Valid() bool { return t >= 0 && t < maxConnectTime }
 
-// Since returns the time from an earlier connect to that of s.
-func (s Stamp) Since(earlier Stamp) time.Duration {
-	return time.Duration(s>>brokerBits-earlier>>brokerBits) * time.Millisecond
+// Since returns the time from an earlier connect to t.
+func (t ConnectTime) Since(earlier ConnectTime) time.Duration {
+	return time.Duration(t>>brokerBits-earlier>>brokerBits) * time.Millisecond
 }
 
 // State is the state of a claimed session.
@@ -62,36 +62,36 @@ const (
 	Connecting State = "connecting" // a CONNECT waits for the echo
 	Connected  State = "connected"
 	Offline    State = "offline"
-	Left       State = "left" // it has moved away, and Stamp is that of its successor
+	Left       State = "left" // it has moved away, and ConnectTime is that of its successor
 	Ended      State = "ended"
 )
 
 // Claim is a broker's statement about a session.
 type Claim struct {
-	ClientID string `json:"clientId"`
-	Login    string `json:"login,omitempty"` // the user's name
-	State    State  `json:"state"`
-	Stamp    Stamp  `json:"stamp,omitempty"`
-	// Born is the stamp of the latest clean start that the broker knows. Older sessions have ended.
-	Born Stamp `json:"born,omitempty"`
-	// Age is that of the connection, if the state is Connected.
+	ClientID    string      `json:"clientId"`
+	Login       string      `json:"login,omitempty"` // the user's name
+	State       State       `json:"state"`
+	ConnectTime ConnectTime `json:"stamp,omitempty"`
+	// Born is the connect time of the latest known clean start, which has ended all older sessions.
+	Born ConnectTime `json:"born,omitempty"`
+	// Age is how long the connection has been open, if the state is Connected.
 	Age time.Duration `json:"age,omitempty"`
-	// Native means that the session is older than the brokers' ability to move it.
+	// Native means that the session was created before its broker could move sessions.
 	Native bool `json:"native,omitempty"`
 	// Will is the WillTopic of the connection, or 0.
 	Will uint64 `json:"will,omitempty"`
 	// Ending is set if the state is Left, and the broker wants to delete the session.
 	Ending *Ending `json:"ending,omitempty"`
-	// User, if set, has not been shown to have the right to the session. Only a session of the same
-	// user leaves for such a claim.
+	// User, if set, is a user whose permission to take the session has not been checked yet. Only a
+	// session of the same user moves for such a claim.
 	User string `json:"user,omitempty"`
 	// For names an absent neighbour that has the session, and for which the broker keeps messages.
 	For message.BrokerID `json:"for,omitempty"`
 	// Connection is set if the claim is for the client id alone (package clientids).
 	Connection *Connection `json:"connection,omitempty"`
-	// Refuses is the stamp of the login that an open connection answers with this claim, or 0.
+	// Refuses is the connect time of the login that an open connection answers with this claim, or 0.
 	// Releases before 0.7.0 send none.
-	Refuses Stamp `json:"refuses,omitempty"`
+	Refuses ConnectTime `json:"refuses,omitempty"`
 }
 
 // Connection describes the connection that has or wants a client id.
@@ -111,7 +111,7 @@ type Ending struct {
 }
 
 func (c *Claim) valid() bool {
-	return c.ClientID != "" && c.Stamp.Valid() && c.Born.Valid() &&
+	return c.ClientID != "" && c.ConnectTime.Valid() && c.Born.Valid() &&
 		slices.Contains([]State{Connecting, Connected, Offline, Left, Ended}, c.State)
 }
 
@@ -123,7 +123,7 @@ func hashOf(parts ...string) uint64 {
 	return h.Sum64()
 }
 
-// echo is a claim that neighbours have not confirmed yet.
+// echo is the state of a flooded command while this broker waits for its neighbours' confirmations.
 type echo struct {
 	waiting    []message.BrokerID // one for each link
 	waits      []peerWait
@@ -159,7 +159,7 @@ func (w *Network) newClaim(c *Claim) *command {
 // newID returns a random id for a flooded command. It is never 0, which means none.
 func (w *Network) newID() uint64 { return w.rt.Rand() | 1 }
 
-// audience returns the links that get a claim, which has come over from unless that is nil.
+// audience returns the links that get a claim. from is nil for this broker's own claim.
 func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
 	for _, n := range w.flooded {
 		betweenHubs := from != nil && from.ours == listed && n.ours == listed
@@ -175,8 +175,8 @@ func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
 	return to
 }
 
-// await collects the confirmations of the links that have been sent a claim or a notice, if it asks
-// for them. d may be nil.
+// await collects the confirmations of a claim or a broadcast from the links sentTo, if the command
+// asks for an echo. d may be nil.
 func (w *Network) await(x *command, sentTo []*neighbour, d *detour,
 	done func(incomplete bool)) (sent bool) {
 	if !x.Echo || len(sentTo) == 0 {
@@ -188,11 +188,11 @@ func (w *Network) await(x *command, sentTo []*neighbour, d *detour,
 		e.waiting = append(e.waiting, n.Peer)
 		e.watch(n, x, func() {
 			w.giveUp(x.ID, n.Peer)
-			w.doubtWayBack(n, x.ID)
+			w.doubtPathBack(n, x.ID)
 		})
 		for _, other := range w.byPeer[n.Peer] {
 			if other != n && !slices.Contains(sentTo, other) {
-				e.watch(other, x, func() { w.doubtWayBack(other, x.ID) })
+				e.watch(other, x, func() { w.doubtPathBack(other, x.ID) })
 			}
 		}
 	}
@@ -207,9 +207,9 @@ func (e *echo) watch(n *neighbour, x *command, giveUp func()) {
 	e.waits = append(e.waits, peerWait{peer: n.Peer, wait: wait})
 }
 
-// doubtWayBack is called when one of a peer's links is silent. The peer may be using that link to
+// doubtPathBack is called when one of a peer's links is silent. The peer may be using that link to
 // confirm for its other links, so an echo waits only briefly for those confirmations.
-func (w *Network) doubtWayBack(silent *neighbour, id uint64) {
+func (w *Network) doubtPathBack(silent *neighbour, id uint64) {
 	isAwaited := func() bool {
 		return w.echoes[id] != nil && slices.Contains(w.echoes[id].waiting, silent.Peer)
 	}
@@ -226,9 +226,9 @@ func (w *Network) doubtWayBack(silent *neighbour, id uint64) {
 // subject describes an echoed command for the log.
 func (x *command) subject() string {
 	switch {
-	case x.Notice == nil:
+	case x.Broadcast == nil:
 		return "a client id"
-	case x.Notice.text() != nil:
+	case x.Broadcast.text() != nil:
 		return "scheduled messages"
 	}
 	return "a subscription"
@@ -274,7 +274,7 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 	}
 	left := x.Hops - len(x.Path)
 	before, seen := w.seen.get(x.ID)
-	// Under a TTL, the first copy may have come by a longer path. An id has only one echo at a time.
+	// With a TTL, the first copy may have come by a longer path. An id has only one echo at a time.
 	goesFurther := before < left && x.Hops < maxHops && w.echoes[x.ID] == nil
 	isPassedOn := false
 	if !seen || goesFurther {

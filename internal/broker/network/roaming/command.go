@@ -15,55 +15,56 @@ import (
 )
 
 const (
-	// MaxNoteBytes limits the argument of Send.
-	MaxNoteBytes    = 4 << 20
-	maxCommandBytes = MaxNoteBytes + 1<<20
+	// MaxPayloadBytes limits the argument of Send.
+	MaxPayloadBytes = 4 << 20
+	maxCommandBytes = MaxPayloadBytes + 1<<20
 	maxHops         = 64
 )
 
 // command is the JSON of a command. It has one of the fields of the first group.
 type command struct {
-	Role    role            `json:"role,omitempty"`
-	Release string          `json:"release,omitempty"` // a client id
-	Resync  uint64          `json:"resync,omitempty"`  // a random id
-	Echoed  uint64          `json:"echoed,omitempty"`  // the ID of a claim
-	Claim   *Claim          `json:"claim,omitempty"`
-	Note    json.RawMessage `json:"note,omitempty"`
-	Notice  *notice         `json:"notice,omitempty"` // from network.RoamingLevel
-	Reply   json.RawMessage `json:"reply,omitempty"`  // of 0.5.0 about message groups; ignored
+	Role      role            `json:"role,omitempty"`
+	Release   string          `json:"release,omitempty"` // a client id
+	Resync    uint64          `json:"resync,omitempty"`  // a random id
+	Echoed    uint64          `json:"echoed,omitempty"`  // the ID of a claim
+	Claim     *Claim          `json:"claim,omitempty"`
+	Payload   json.RawMessage `json:"note,omitempty"`   // a session message
+	Broadcast *broadcast      `json:"notice,omitempty"` // from network.RoamingLevel
+	Reply     json.RawMessage `json:"reply,omitempty"`  // of 0.5.0 about message groups; ignored
 
 	Incomplete bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
-	// Others, with Role, are peers of the sender whose subscriptions it cannot pass on (start.go).
+	// Others is sent with Role. It lists the brokers whose subscriptions the sender cannot pass on, so
+	// that a receiver which is starting waits for those brokers itself (start.go).
 	Others []message.BrokerID `json:"others,omitempty"`
-	// Missed, with a Notice that has waited for the receiver, counts it and those that will follow.
+	// Missed is set in a broadcast that was stored while the receiver was away. It is the number of
+	// such broadcasts that remain, including this one.
 	Missed int `json:"missed,omitempty"`
 
-	// The rest is for claims, notes and notices.
-	// A notice or a claim with an ID is flooded; others go along To.
+	// The remaining fields address a command. One that has an ID is flooded; others travel along To.
 	ID   uint64             `json:"id,omitempty"`
 	Echo bool               `json:"echo,omitempty"`
 	To   []message.BrokerID `json:"to,omitempty"`   // the brokers after the receiver
 	Path []message.BrokerID `json:"path,omitempty"` // the brokers before the sender, latest first
 	Hops int                `json:"hops,omitempty"` // the lowest reach of the links so far
-	// Reads has, for each link so far whose user may not read all topics, those that it may.
+	// Reads has the readable topics of each link on the path whose user may not read all topics.
 	Reads [][]string `json:"reads,omitempty"`
 
 	// IsCovered means that the sender's direct peers get a flood without the receiver's help; see
 	// channels.Table.Covers. Releases before 0.7.0 neither read it nor pass it on.
 	IsCovered bool `json:"covered,omitempty"`
-	// More are further flooded claims, with the For of the first; see batch.go.
+	// More are the further claims of a batch, which share the For of Claim; see batch.go.
 	More []Claim `json:"more,omitempty"`
-	// Repeats is set if a flood goes around a link that has failed (flood.go). For a claim, it is the
-	// first ID. For a notice, it is random.
+	// Repeats is set in a flood that is repeated around a failed link (flood.go). It is the ID of the
+	// first copy for a claim, and random for a broadcast.
 	Repeats uint64 `json:"repeats,omitempty"`
 }
 
-// Route is the way back to the broker that sent a claim or a note.
+// Route is the path back to the broker that sent a claim or a session message.
 type Route struct {
 	Path []message.BrokerID // from a neighbour to that broker
 	// Flooded means that the claim was for all brokers, and not an answer to this one.
 	Flooded bool
-	// Link is the link on which a note has arrived. Notes on parallel links can overtake each other.
+	// Link is the link on which a session message arrived. Parallel links can reorder those.
 	Link  *channels.Link
 	reads [][]string
 }
@@ -90,7 +91,7 @@ func topicNamed(name string) message.Destination {
 }
 
 func (x *command) encode() string {
-	encoded, _ := json.Marshal(x) // a note is the result of json.Marshal, and the rest cannot fail
+	encoded, _ := json.Marshal(x) // its raw fields come from json.Marshal, and the rest cannot fail
 	return string(encoded)
 }
 
@@ -108,10 +109,10 @@ func (n *neighbour) sendBehindMessages(x *command) {
 	n.SendInParts(string(n.scope), x.encode(), message.Order{FollowsAll: true})
 }
 
-// confirm sends the echo of a claim or a notice.
+// confirm sends the echo of a claim or a broadcast.
 func (n *neighbour) confirm(x *command, incomplete bool) {
 	echo := &command{Echoed: x.ID, Incomplete: incomplete}
-	isProbe := x.Notice != nil && x.Notice.IsProbe
+	isProbe := x.Broadcast != nil && x.Broadcast.IsProbe
 	isEnding := x.Claim != nil && x.Claim.Ending != nil
 	if isProbe || isEnding { // both ask whether messages are still on their way
 		n.sendBehindMessages(echo)
@@ -120,7 +121,7 @@ func (n *neighbour) confirm(x *command, incomplete bool) {
 	}
 }
 
-// pass sends a claim or a note over a link, if it may cross that link.
+// pass sends a claim or a session message over a link, if it may cross that link.
 func (n *neighbour) pass(x *command) {
 	if n.mayCross(x) {
 		n.send(x)
@@ -142,23 +143,24 @@ func (w *Network) linkTo(peer message.BrokerID) *neighbour {
 	return nil
 }
 
-// Send sends a note, which is JSON, to another broker. It is lost if a link on the way is down.
-func (w *Network) Send(to Route, note []byte) {
-	w.sendAlong(&command{Note: note, Hops: maxHops}, to.Path)
+// Send sends a session message, as JSON, to another broker. It is lost if a link on the route is
+// down.
+func (w *Network) Send(to Route, payload []byte) {
+	w.sendAlong(&command{Payload: payload, Hops: maxHops}, to.Path)
 }
 
-// Tell sends a note to a neighbour, if the link's user may read the topics that it is about.
-func (w *Network) Tell(peer message.BrokerID, note []byte, topics ...string) {
+// Tell sends a session message to a neighbour, if the link's user may read the given topics.
+func (w *Network) Tell(peer message.BrokerID, payload []byte, topics ...string) {
 	if n := w.linkTo(peer); n != nil && n.Rights.HasAll(access.Read, topics) {
-		n.send(&command{Note: note, Hops: maxHops})
+		n.send(&command{Payload: payload, Hops: maxHops})
 	}
 }
 
 // TellAll is Tell for each neighbour.
-func (w *Network) TellAll(note []byte, topics ...string) {
+func (w *Network) TellAll(payload []byte, topics ...string) {
 	for _, n := range w.links {
 		if n == w.linkTo(n.Peer) {
-			w.Tell(n.Peer, note, topics...)
+			w.Tell(n.Peer, payload, topics...)
 		}
 	}
 }
@@ -213,7 +215,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 		w.onResync(from, &command{Resync: x.Resync, IsCovered: x.IsCovered})
 	case x.Echoed != 0:
 		w.echoed(x.Echoed, from.Peer, x.Incomplete)
-	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil:
+	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Payload != nil, x.Broadcast != nil:
 		return w.arrive(from, x)
 	case x.Reply != nil:
 	default:
@@ -236,8 +238,8 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 		}
 	}
 	switch {
-	case x.Notice != nil:
-		return w.onNotice(from, x)
+	case x.Broadcast != nil:
+		return w.onBroadcast(from, x)
 	case x.Claim != nil && x.ID != 0:
 		return w.onClaims(from, x)
 	case len(x.To) > 0: // it is for a broker further on
@@ -248,7 +250,7 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	default:
 		route := x.route()
 		route.Link = from.Link
-		return w.sessions.Noted(x.Note, route)
+		return w.sessions.OnSessionMessage(x.Payload, route)
 	}
 	return true
 }

@@ -1,23 +1,33 @@
-// Package roaming lets the brokers of a network find the state of a client that has moved. It
-// carries claims to the brokers that hold a client id, and notes and messages between two such
-// brokers. Packages sessions and clientids decide what they mean.
+// Package roaming lets the brokers of a network find the state of a client that has moved. Packages
+// sessions and clientids decide what its claims and session messages mean.
+//
+// Terms:
+//
+//	claim            a broker's statement that it has, wants or has given up a client's session
+//	connect time     orders the connections of one client id; the latest gets the session
+//	session message  a command about a session, for one other broker
+//	broadcast        a command for all brokers, which follows the advisories on each link
+//	flood            to send a claim or a broadcast on from neighbour to neighbour
+//	echo             the confirmation that all brokers have handled a flooded command
+//	listed           said of a broker that gets only the claims for its own client ids
+//	reach            the most hops that a command may make on a path with a given link
 //
 // A broker has a [Network] for each [Scope]: one for MQTT sessions (docs/networks/devices.md), and
 // one for the client ids and durable subscriptions of other protocols (docs/networks/roaming.md).
 //
 // # Claims
 //
-// A [Claim] says that a broker has a session, or is about to open one. It is flooded, and records
-// its path, along which the answers return. The claim of a CONNECT is echoed: each broker confirms
-// it once its neighbours have, so the origin knows when all answers have arrived.
+// A [Claim] is flooded, and records its path, along which the answers return. The claim of a
+// CONNECT is echoed: each broker confirms it once its neighbours have, so the origin knows when all
+// answers have arrived.
 //
 // A flood leaves out the brokers that are directly linked with its sender, and goes around a link
 // that fails meanwhile (flood.go).
 //
-// Flooding would cost a hub one command for each connect and spoke. So a broker is listed with a
-// neighbour that is its only one, or a hub (neighbours.go). It then sends all its claims there, and
-// gets only those for client ids that it has claimed itself. Listed brokers carry nothing from one
-// hub to another.
+// Flooding would cost a hub one command for each connect and spoke. So a broker is listed with its
+// only neighbour, or with a hub (neighbours.go). It then sends all its claims there, and gets only
+// those for client ids that it has claimed itself. Listed brokers carry nothing from one hub to
+// another.
 //
 // No claim is stored. When a link opens, the sessions behind it are claimed again, and that settles
 // what has happened on both sides of a partition.
@@ -29,11 +39,11 @@
 //	              |                                                                   |
 //	              '-------> hub <--------it has over network.HubLinks peers-----------'
 //
-// # Notices
+// # Broadcasts
 //
-// With roamingClients, the same flood carries notices to all brokers (notice.go). Their echo says
-// that a new subscription is known everywhere, or that a request to the scheduler is executed. A
-// removal of jobs is stored for the peers that are away (missed.go). A fetch asks for a message
+// With roamingClients, the same flood carries broadcasts to all brokers (broadcast.go). Their echo
+// says that a new subscription is known everywhere, or that a request to the scheduler is executed.
+// A removal of jobs is stored for the peers that are away (missed.go). A fetch asks for a message
 // for a consumer that polls (fetch.go).
 //
 // # The start
@@ -53,7 +63,7 @@
 //
 // # Limits
 //
-// The Scope says which links take part. A command goes no further than
-// the lowest TTL on its way. It collects what the users of those links may read ([Route.MayRead]),
-// so that a broker in the middle does not lend its rights to a peer.
+// The Scope says which links take part. A command goes no further than the lowest TTL on its way.
+// It collects what the users of those links may read ([Route.MayRead]), so that a broker in the
+// middle does not lend its permissions to a peer.
 package roaming

@@ -7,17 +7,17 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// A fetch is a notice that names the queues of a consumer. A broker confirms it when it has
+// A fetch is a broadcast that names the queues of a consumer. A broker confirms it when it has
 // forwarded a message for that consumer, or has none. It first waits for the brokers behind it,
 // because their messages pass through its own queue. Releases before 0.7.0 confirm it at once.
 
-// FetchHandler forwards a message of some queues toward a broker, if the rights allow reading them.
-// It calls done when the next broker has the message, or if there is none.
+// FetchHandler forwards a message of some queues toward a broker, if the permissions allow reading
+// them. It calls done when the next broker has the message, or if there is none.
 type FetchHandler func(queues message.Destination, to message.BrokerID, by *access.Rights,
 	done func())
 
 // HandleFetches sets the receiver of other brokers' calls of Fetch.
-func (w *Network) HandleFetches(h FetchHandler) { w.notices.serveFetch = h }
+func (w *Network) HandleFetches(h FetchHandler) { w.broadcasts.serveFetch = h }
 
 // Fetch implements consumer.Network.
 func (w *Network) Fetch(queues message.Destination, only []message.BrokerID, done func()) {
@@ -27,29 +27,28 @@ func (w *Network) Fetch(queues message.Destination, only []message.BrokerID, don
 			leftOut = append(leftOut, n.Peer)
 		}
 	}
-	x := w.newNotice()
-	x.Notice.Fetch = queues.String()
-	x.Notice.isAimed = only != nil
-	w.passNotice(x, leftOut, func(bool) { done() })
+	x := w.newBroadcast()
+	x.Broadcast.Fetch = queues.String()
+	x.Broadcast.isAimed = only != nil
+	w.passBroadcast(x, leftOut, func(bool) { done() })
 }
 
-// mustReachSpokes reports whether a spoke gets a notice even if it has had no new advisory. A hub
-// has too many spokes for that, so it asks only those that have just heard of a consumer, and those
-// from which its own consumer has got messages.
-func (w *Network) mustReachSpokes(n *notice) bool {
-	return n.Fetch != "" && (n.isAimed || len(w.byPeer) <= w.channels.HubLinks())
+// mustReachSpokes reports whether a fetch goes to a spoke even if the spoke has had no new
+// advisory. A hub has too many spokes for that. It asks only those that have just heard of a
+// consumer, and those from which its own consumer has received messages.
+func (w *Network) mustReachSpokes(b *broadcast) bool {
+	return b.Fetch != "" && (b.isAimed || len(w.byPeer) <= w.channels.HubLinks())
 }
 
-// afterFetch returns a function that serves the fetch of a neighbour's notice, if the notice has
-// one, and then calls confirm.
-func (w *Network) afterFetch(from *neighbour, x *command, confirm func(incomplete bool),
-) func(incomplete bool) {
-	if x.Notice.Fetch == "" || w.notices.serveFetch == nil {
+// afterFetch returns a function that serves the fetch in x, if there is one, and then calls
+// confirm.
+func (w *Network) afterFetch(from *neighbour, x *command, confirm func(bool)) func(bool) {
+	if x.Broadcast.Fetch == "" || w.broadcasts.serveFetch == nil {
 		return confirm
 	}
-	queues, _ := message.ParseDestination(x.Notice.Fetch, message.Queue) // it has no options
+	queues, _ := message.ParseDestination(x.Broadcast.Fetch, message.Queue) // it has no options
 	origin := x.route().Broker()
 	return func(incomplete bool) {
-		w.notices.serveFetch(queues, origin, from.Rights, func() { confirm(incomplete) })
+		w.broadcasts.serveFetch(queues, origin, from.Rights, func() { confirm(incomplete) })
 	}
 }

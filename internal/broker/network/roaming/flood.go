@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// This file applies the rule of package channels to claims, notices and requests to resync: a flood
-// leaves out the direct peers of its sender.
+// This file applies the rule of package channels to claims, broadcasts and requests to resync: a
+// flood leaves out the direct peers of its sender.
 //
 // A broker that gives up on such a peer's confirmation repeats the command once, to its other
 // neighbours, and that repeat leaves nobody out. The echo waits for it, but is incomplete all the
@@ -16,7 +16,7 @@ import (
 
 // detour decides whether an echoed flood must be repeated. A nil detour never repeats it.
 type detour struct {
-	// peers are the receivers on which the other brokers may rely to have or to pass on the command.
+	// peers are the receivers on which other brokers may rely for their own copy of the command.
 	peers []message.BrokerID
 	lost  []message.BrokerID // those of peers that have not confirmed it
 }
@@ -43,7 +43,6 @@ func (d *detour) leadsTo(peer message.BrokerID) bool {
 
 func (d *detour) isNeeded() bool { return d != nil && len(d.lost) > 0 }
 
-// giveUp ends an echo's wait for one confirmation of a peer.
 func (w *Network) giveUp(id uint64, peer message.BrokerID) {
 	if e := w.echoes[id]; e != nil && e.detour.leadsTo(peer) && slices.Contains(e.waiting, peer) {
 		e.detour.lost = append(e.detour.lost, peer)
@@ -51,8 +50,9 @@ func (w *Network) giveUp(id uint64, peer message.BrokerID) {
 	w.echoed(id, peer, true)
 }
 
-// leftOut returns the peers that need no copy of a flood which has just arrived. If the flood has
-// no echo, those in its audience may get it later. from is nil for this broker's own flood.
+// leftOut returns the peers that need no copy of a flood, because its sender is linked with them.
+// If the flood has no echo and that link fails, those in audience get a copy later. from is nil for
+// this broker's own flood.
 func (w *Network) leftOut(from *neighbour, x *command, audience []*neighbour) []message.BrokerID {
 	switch {
 	case from == nil || !x.IsCovered:
@@ -69,7 +69,8 @@ func (w *Network) leftOut(from *neighbour, x *command, audience []*neighbour) []
 	})
 }
 
-// address returns this broker's copy of a flood, and those links of an audience that get it.
+// address returns the copy of a flood that this broker sends, and the links in audience that get
+// it.
 func (w *Network) address(x *command, audience []*neighbour,
 	leftOut []message.BrokerID) (own *command, to []*neighbour) {
 	for _, n := range audience {
@@ -114,8 +115,8 @@ func (w *Network) sendToAll(x *command, to []*neighbour) {
 	}
 }
 
-// passClaim floods a claim, which has come over from unless that is nil. If it returns true and the
-// claim is echoed, it calls done in a later event.
+// passClaim floods a claim, which came from a neighbour unless from is nil. If it returns true and
+// the claim is echoed, it calls done in a later event.
 func (w *Network) passClaim(x *command, from *neighbour, done func(incomplete bool)) (sent bool) {
 	audience := w.audience(x.Claim.ClientID, from)
 	to := w.spread(x, audience, w.leftOut(from, x, audience))

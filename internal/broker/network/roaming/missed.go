@@ -14,21 +14,21 @@ import (
 	"hopwire/internal/store"
 )
 
-// A request with a time is also for the brokers that are away. Each broker that gets its notice
-// stores it for its own absent peers, and continues the flood when one of them is linked again. A
-// broker that has restarted may so get a request twice. The time makes that harmless, because a
-// late request concerns only what is older.
+// A request that has a Time must also reach the brokers that are away. Each broker stores its
+// broadcast for its own absent peers, and continues the flood when one of them is linked again. A
+// broker that has restarted may therefore get a request twice. The time makes that harmless,
+// because a late request concerns only what is older.
 
 const (
-	// missedPrefix and the key of a notice are the key of a record with a missedRequest in JSON.
+	// missedPrefix and the key of a broadcast are the key of a record with a missedRequest in JSON.
 	missedPrefix = "request1/" // 1 is its version
 	// maxMissedBytes limits these records, which are also in memory. It suffices for about 100,000.
 	maxMissedBytes = 32 << 20
-	// missedBatch is how many are sent to a peer before it has confirmed them.
+	// missedBatch is how many missed requests are sent to a peer before its confirmation is awaited.
 	missedBatch = 256
 )
 
-// missedRequest is a notice, as this broker would have passed it on, and the peers that lack it.
+// missedRequest is a broadcast, as this broker would have passed it on, and the peers that lack it.
 type missedRequest struct {
 	Command command            `json:"command"`
 	Peers   []message.BrokerID `json:"peers"`
@@ -40,7 +40,7 @@ type missedRequests struct {
 	journal *journal.Journal // nil if the broker is not persistent
 	byKey   map[string]*missedRequest
 	bytes   int
-	// senders are the neighbours that have more such requests for this broker.
+	// senders are the neighbours that are still sending the requests which this broker has missed.
 	senders []*neighbour
 }
 
@@ -57,7 +57,7 @@ func (w *Network) RestoreRequests(j *journal.Journal, records []store.Record) {
 			continue
 		}
 		r := &missedRequest{}
-		if json.Unmarshal(stored.Value, r) != nil || r.Command.Notice == nil {
+		if json.Unmarshal(stored.Value, r) != nil || r.Command.Broadcast == nil {
 			r.Peers = nil
 		}
 		r.Peers = slices.DeleteFunc(r.Peers, isGone)
@@ -66,9 +66,8 @@ func (w *Network) RestoreRequests(j *journal.Journal, records []store.Record) {
 	w.Directory().Retired.Add(func(p network.KnownPeer) { m.forgetPeer(p.ID) })
 }
 
-func (n *notice) missedKey() string { return missedPrefix + strconv.FormatUint(n.Key, 10) }
+func (b *broadcast) missedKey() string { return missedPrefix + strconv.FormatUint(b.Key, 10) }
 
-// save stores a request, or deletes it if no peer lacks it.
 func (m *missedRequests) save(key string, r *missedRequest) {
 	m.bytes -= r.bytes
 	if len(r.Peers) == 0 {
@@ -110,10 +109,10 @@ func (m *missedRequests) forgetPeer(peer message.BrokerID) {
 	}
 }
 
-// keepForAbsent stores a notice's request for the peers that are away, and then calls done.
+// keepForAbsent stores a broadcast's request for the peers that are away, and then calls done.
 func (w *Network) keepForAbsent(x *command, done func(failed bool)) {
 	m := &w.missed
-	key := x.Notice.missedKey()
+	key := x.Broadcast.missedKey()
 	absent := w.absentFor(x)
 	if len(absent) == 0 || m.byKey[key] != nil {
 		done(false)
@@ -127,10 +126,10 @@ func (w *Network) keepForAbsent(x *command, done func(failed bool)) {
 		done(true)
 		return
 	}
-	late := notice{Key: x.Notice.Key, Late: x.Notice.text(), Users: x.Notice.Users,
-		Time: x.Notice.Time}
+	late := broadcast{Key: x.Broadcast.Key, Late: x.Broadcast.text(), Users: x.Broadcast.Users,
+		Time: x.Broadcast.Time}
 	m.save(key, &missedRequest{Peers: absent,
-		Command: command{Notice: &late, Echo: true, Path: x.Path, Hops: x.Hops}})
+		Command: command{Broadcast: &late, Echo: true, Path: x.Path, Hops: x.Hops}})
 	if m.journal == nil {
 		done(false)
 		return
@@ -138,9 +137,9 @@ func (w *Network) keepForAbsent(x *command, done func(failed bool)) {
 	m.journal.WhenDurable(func() { done(false) })
 }
 
-// absentFor returns the peers for which a notice must be kept.
+// absentFor returns the peers for which a broadcast must be kept.
 func (w *Network) absentFor(x *command) (absent []message.BrokerID) {
-	if w.scope != Clients || x.Notice.Time == 0 || len(x.Path) >= x.Hops {
+	if w.scope != Clients || x.Broadcast.Time == 0 || len(x.Path) >= x.Hops {
 		return nil
 	}
 	for _, p := range w.Directory().Peers(network.PeerAway) {
@@ -165,7 +164,8 @@ func (w *Network) sendMissed(n *neighbour) {
 	w.sendBatches(n, unsent)
 }
 
-// sendBatches also sends what a parallel link has settled, because the peer waits for the last.
+// sendBatches sends missed requests, missedBatch at a time. It also sends those that a parallel
+// link has settled meanwhile, because the peer waits for the last of the announced number.
 func (w *Network) sendBatches(n *neighbour, unsent []command) {
 	if len(unsent) == 0 || w.byLink[n.Link] != n {
 		return
@@ -175,11 +175,11 @@ func (w *Network) sendBatches(n *neighbour, unsent []command) {
 	for i, x := range batch {
 		x.Missed = len(unsent) - i
 		x.ID = w.newID()
-		w.setClock(x.Notice)
+		w.setClock(x.Broadcast)
 		*unanswered++
 		w.await(&x, []*neighbour{n}, nil, func(incomplete bool) {
 			if !incomplete {
-				w.missed.settle(x.Notice.missedKey(), n.Peer)
+				w.missed.settle(x.Broadcast.missedKey(), n.Peer)
 			}
 			confirm(incomplete)
 		})
@@ -188,7 +188,8 @@ func (w *Network) sendBatches(n *neighbour, unsent []command) {
 	confirm(false)
 }
 
-// noteSender takes command.Missed from a notice, because it concerns only that link.
+// noteSender records whether more missed requests follow x. It then clears command.Missed, which
+// concerns only that link.
 func (m *missedRequests) noteSender(from *neighbour, x *command) {
 	if x.Missed == 0 {
 		return
@@ -206,7 +207,7 @@ func (w *Network) AwaitsRequests() bool { return len(w.missed.senders) > 0 }
 // maxOutside limits Network.outside. A peer without a store has a new id at each start.
 const maxOutside = 10_000
 
-// noteOutside records that a peer has no link that takes part, so that its jobs are its own.
+// noteOutside records that no link to a peer takes part in the scope. No request is stored for it.
 func (w *Network) noteOutside(peer message.BrokerID) {
 	if len(w.outside) >= maxOutside {
 		clear(w.outside)

@@ -15,7 +15,7 @@ import (
 const (
 	// maxListed limits the client ids of one neighbour. Beyond it, the neighbour gets all claims.
 	maxListed = 2_000_000
-	// resyncDelay collects the requests to claim all sessions again.
+	// resyncDelay is how long the requests to claim all sessions again are collected into one.
 	resyncDelay = 500 * time.Millisecond
 	// A broker claims its sessions again in slices, so that its links and its loop stay responsive.
 	announceSlice = 500
@@ -30,8 +30,8 @@ type Sessions interface {
 	ClaimOf(clientID string) (c Claim, held bool)
 	// Claimed handles another broker's claim, and calls answered when it has sent its answer, if any.
 	Claimed(c *Claim, from Route, answered func())
-	// Noted handles the argument of another broker's Send, and reports whether it is valid.
-	Noted(note []byte, from Route) (valid bool)
+	// OnSessionMessage handles a session message from another broker, and reports whether it is valid.
+	OnSessionMessage(payload []byte, from Route) (valid bool)
 	// HasObjection reports whether this broker knows a reason why the sender of an echoed claim must
 	// not forget anything about the session yet. It is called before Claimed.
 	HasObjection(c *Claim, from Route) bool
@@ -39,7 +39,7 @@ type Sessions interface {
 	LinksChanged(peer message.BrokerID)
 }
 
-// role is what a broker asks of a neighbour.
+// role says which claims a broker wants from a neighbour.
 type role string
 
 const (
@@ -49,17 +49,18 @@ const (
 	none   role = "none"   // nothing, because the neighbour is not trusted
 )
 
-// neighbour is one link that takes part.
+// neighbour is a link that takes part in the Network's scope.
 type neighbour struct {
 	*channels.Link
-	scope        Scope
-	reach        int
-	theirs, ours role
-	ids          map[uint64]bool // the hashes of its client ids, if it is listed
-	parts        channels.Parts  // of a command that is arriving
-	unsent       unsentClaims
-	lastNotice   *spokeNotice // nil unless it is a spoke that has been sent one
-	// awaitsRole is set until a neighbour's first role has come, in the scopes that always send one.
+	scope         Scope
+	reach         int
+	theirs, ours  role
+	ids           map[uint64]bool // the hashes of its client ids, if it is listed
+	parts         channels.Parts  // of a command that is arriving
+	unsent        unsentClaims
+	lastBroadcast *spokeBroadcast // nil unless it is a spoke that has been sent one
+	// awaitsRole is set until the neighbour has stated its role. The scope Devices does not wait for
+	// it.
 	awaitsRole bool
 }
 
@@ -68,7 +69,7 @@ func (n *neighbour) getsAll() bool {
 	return n.awaitsRole || n.theirs != listed || n.ours == listed
 }
 
-// isChild reports whether the neighbour is listed with this broker, which relays for it.
+// isChild reports whether the neighbour is listed with this broker, and so gets only some claims.
 func (n *neighbour) isChild() bool { return !n.getsAll() }
 
 // Network is one broker's view of the other brokers that may hold sessions.
@@ -96,10 +97,10 @@ type Network struct {
 	latest generations[connect]
 	echoes map[uint64]*echo
 
-	batch   batch
-	notices notices
-	missed  missedRequests
-	start   start
+	batch      batch
+	broadcasts broadcasts
+	missed     missedRequests
+	start      start
 
 	dials     network.Dials // may be nil
 	discovers bool          // see Start
@@ -199,8 +200,8 @@ func removeFrom[K comparable](index map[K][]*neighbour, key K, n *neighbour) {
 	}
 }
 
-// chooseRoles decides what this broker asks of each neighbour. It may be listed with a hub if it
-// knows all client ids that are behind it.
+// chooseRoles decides this broker's role on each link. This broker may be listed with a hub only if
+// it knows all client ids behind itself, which requires that no neighbour has the role relay.
 func (w *Network) chooseRoles() {
 	relays := slices.ContainsFunc(w.links, func(n *neighbour) bool { return n.theirs == relay })
 	for _, n := range w.links {

@@ -18,7 +18,7 @@ const (
 	Devices  Scope = "mqtt"     // MQTT sessions
 	Clients  Scope = "clients"  // roamingClients: client ids and durable subscriptions
 	Durables Scope = "durables" // followDurable alone: durable subscriptions
-	// Alone is for a broker whose durable subscriptions stay where they are.
+	// Alone is the scope of a broker whose durable subscriptions do not move.
 	Alone Scope = ""
 )
 
@@ -80,9 +80,9 @@ func (w *Network) refuse(l *channels.Link) {
 			" user can claim to be a bridge; set peerGroups on this broker"})
 }
 
-// AwaitPeers is for a broker that has only just started, whose clients may be quicker than its
-// bridges. If it returns true, it calls linked in a later event, when the peers of earlier runs are
-// linked again or channels.ForClients has passed.
+// AwaitPeers delays a client that connects before the bridges of a starting broker have linked. If
+// it returns true, it calls linked in a later event, when the peers of earlier runs are linked
+// again or channels.ForClients has passed.
 func (w *Network) AwaitPeers(linked func()) (waits bool) {
 	return w.Directory().AnyAway() && w.awaitLinks(linked)
 }

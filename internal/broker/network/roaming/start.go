@@ -16,7 +16,7 @@ import (
 //
 //   - each peer that is linked or away in its table, unless that only sends to this broker;
 //   - each peer that one of its connectors is dialling for the first time;
-//   - the peers for which a neighbour cannot speak, which that names with its first role;
+//   - the brokers whose subscriptions a neighbour cannot pass on (command.Others);
 //   - at least one peer, because a broker with an empty disk may only be dialled.
 //
 // A virtual topic's queues have arrived by then, because a peer sends them when the link opens.
@@ -27,7 +27,7 @@ import (
 // startCheck is the interval at which a starting broker looks whether it has all subscriptions.
 const startCheck = 10 * time.Millisecond
 
-// start is the state of that wait.
+// start is the state of a starting broker's wait for its peers' subscriptions.
 type start struct {
 	isOver     bool
 	isChecking bool
@@ -77,7 +77,8 @@ func (w *Network) WhenStarted(done func()) {
 	w.checkStart()
 }
 
-// checkStart ends the wait even if no send asks, so that a peer which leaves later holds back none.
+// checkStart polls AwaitedPeer, so that the wait ends even if no send asks. Otherwise a peer that
+// leaves later would hold sends back.
 func (w *Network) checkStart() {
 	if w.start.isChecking {
 		return
@@ -173,7 +174,7 @@ func (w *Network) mayDial(peer message.BrokerID) (byAny, byDuplex bool) {
 }
 
 // othersFor returns the peers whose subscriptions this broker cannot pass on over a link. A hub
-// names none: its spokes have no link of their own to them. A broker names itself if its own
+// names none, because its spokes have no links to those peers. A broker names itself if its own
 // subscriptions may come over another link, which it has yet to open.
 func (w *Network) othersFor(l *channels.Link) (others []message.BrokerID) {
 	if w.scope != Clients {

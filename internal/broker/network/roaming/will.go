@@ -12,18 +12,19 @@ import (
 // a partition it can arrive before the claim.
 
 const (
-	// The session numbers in the ids of these messages. No other message's properties are parsed.
+	// The session numbers in the ids of wills and of other messages to a will's topic. Only such
+	// messages are searched for markProperty.
 	willSession   = -2
 	statusSession = -3
 
 	markProperty = "ActiveMQ.MQTT.Connection"
-	markFormat   = "%x-%x" // the hash of client id and login, and the stamp
+	markFormat   = "%x-%x" // the hash of client id and login, and the connect time
 )
 
 // connect is the latest known connection of a client id and login.
 type connect struct {
-	stamp Stamp
-	will  uint64
+	at   ConnectTime
+	will uint64
 }
 
 // WillTopic returns the value of Claim.Will for a will message.
@@ -31,15 +32,15 @@ func WillTopic(m *message.Message) uint64 { return hashOf(m.Destination.Name) }
 
 func (w *Network) remember(c *Claim) {
 	key := hashOf(c.ClientID, c.Login)
-	if known, _ := w.latest.get(key); c.Stamp > known.stamp {
-		w.latest.put(key, connect{c.Stamp, c.Will})
+	if known, _ := w.latest.get(key); c.ConnectTime > known.at {
+		w.latest.put(key, connect{c.ConnectTime, c.Will})
 	}
 }
 
-// Mark makes a will, or another message to its topic, name the connection of a claim. The message
-// must not be shared.
+// Mark adds the connection of a claim to a will, or to another message for the will's topic. The
+// message must not be shared.
 func Mark(m *message.Message, of Claim, isWill bool) {
-	mark := fmt.Sprintf(markFormat, hashOf(of.ClientID, of.Login), of.Stamp)
+	mark := fmt.Sprintf(markFormat, hashOf(of.ClientID, of.Login), of.ConnectTime)
 	if m.SetProperties(message.Property{Name: markProperty, Value: mark}) != nil {
 		return
 	}
@@ -78,17 +79,17 @@ func (w *Network) IsStaleWill(m *message.Message) bool {
 	value, _ := m.Property(markProperty)
 	mark, _ := value.(string)
 	var key uint64
-	var stamp Stamp
-	_, err := fmt.Sscanf(mark, markFormat, &key, &stamp)
+	var at ConnectTime
+	_, err := fmt.Sscanf(mark, markFormat, &key, &at)
 	if err != nil {
 		return false
 	}
 	latest, _ := w.latest.get(key)
-	if stamp > latest.stamp {
-		w.latest.put(key, connect{stamp, WillTopic(m)})
+	if at > latest.at {
+		w.latest.put(key, connect{at, WillTopic(m)})
 	}
 	sameDevice := latest.will == 0 || latest.will == WillTopic(m)
-	return m.ID.Producer.Session == willSession && latest.stamp > stamp && sameDevice
+	return m.ID.Producer.Session == willSession && latest.at > at && sameDevice
 }
 
 // answerWillQuestion answers AskForSuccessor with the later connection that this broker has heard
@@ -98,9 +99,9 @@ func (w *Network) answerWillQuestion(x *command) {
 	if c.State != Left || !x.Echo {
 		return
 	}
-	if latest, _ := w.latest.get(hashOf(c.ClientID, c.Login)); latest.stamp > c.Stamp {
+	if latest, _ := w.latest.get(hashOf(c.ClientID, c.Login)); latest.at > c.ConnectTime {
 		w.Answer(x.route(), Claim{ClientID: c.ClientID, Login: c.Login, State: Left,
-			Stamp: latest.stamp, Will: latest.will})
+			ConnectTime: latest.at, Will: latest.will})
 	}
 }
 

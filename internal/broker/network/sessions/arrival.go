@@ -133,10 +133,10 @@ func (a *arrival) finish() {
 
 func (a *arrival) pull(from roaming.Route, p *pull) {
 	s := a.s
-	p.Stamp = s.header.Stamp
+	p.ConnectTime = s.header.ConnectTime
 	p.To = a.successors()
 	s.client.completePull(p, from)
-	p.Ended = map[string]roaming.Stamp{}
+	p.Ended = map[string]roaming.ConnectTime{}
 	for filter := range p.To {
 		if stamp := s.history.ended[filter]; stamp != 0 {
 			p.Ended[filter] = stamp
@@ -160,12 +160,12 @@ func (a *arrival) advance() {
 	case a.isUnknown && (isKeptElsewhere || next == s.t.liveSource()):
 		// Until they know the subscription, other brokers keep messages that the live part does not get.
 	case next.Broker == s.t.rt.ID:
-		a.drain(next.Stamp)
+		a.drain(next.ConnectTime)
 	case reached:
 		a.active = true
 		a.number = s.t.rt.Rand()
 		// A frozen source gets nothing more. A live one needs a last pull after the overlap.
-		a.final = next.Stamp != livePart || s.t.rt.Mono() >= a.since+overlap
+		a.final = next.ConnectTime != livePart || s.t.rt.Mono() >= a.since+overlap
 		a.pull(from, &pull{Only: &next, Number: a.number})
 		a.awaitProgress()
 	case s.conn != nil, s.t.network.Scope() == roaming.Alone:
@@ -259,7 +259,7 @@ func (a *arrival) nextSource() {
 
 // drain moves the session's parts with a stamp into its durable subscriptions, and deletes each as
 // soon as it is empty. It polls too, because a part also empties when its messages expire.
-func (a *arrival) drain(stamp roaming.Stamp) {
+func (a *arrival) drain(stamp roaming.ConnectTime) {
 	s := a.s
 	a.stopSource()
 	a.successors()

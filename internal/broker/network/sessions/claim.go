@@ -19,28 +19,28 @@ const noConnection = 1
 
 // lineage is the part of a header that relates a session to those of its client on other brokers.
 type lineage struct {
-	Login string        `json:"login,omitempty"` // the user, with or without an authorizer
-	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the latest connection here
-	Born  roaming.Stamp `json:"born,omitempty"`  // as in roaming.Claim
-	// Native is as in roaming.Claim. A session without a Stamp is native too.
+	Login       string              `json:"login,omitempty"` // the user, with or without an authorizer
+	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"` // of the latest connection here
+	Born        roaming.ConnectTime `json:"born,omitempty"`  // as in roaming.Claim
+	// Native is as in roaming.Claim. A session without a ConnectTime is native too.
 	Native bool `json:"native,omitempty"`
 	// Pinned means that the connector has allowLinkStealing=false, or the client has no id of its own.
 	Pinned     bool  `json:"pinned,omitempty"`
 	ApartUntil int64 `json:"apartUntil,omitempty"` // ms since the epoch; see apartTime
 
 	// Merged is the highest stamp of a session whose subscriptions this one has taken.
-	Merged roaming.Stamp `json:"merged,omitempty"`
+	Merged roaming.ConnectTime `json:"merged,omitempty"`
 	// Sources hold the messages that have not arrived yet, in their order.
 	Sources []source `json:"sources,omitempty"`
 
 	// Follows, if not 0, is the stamp of the latest connection elsewhere: the session has left.
-	Follows roaming.Stamp `json:"follows,omitempty"`
+	Follows roaming.ConnectTime `json:"follows,omitempty"`
 	// LeftAt is when the session left, in ms since the epoch. Later messages are spare copies.
 	LeftAt int64 `json:"leftAt,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`
 
-	// Adopted means that Stamp is not that of a connection: an MQTT session has come without its
+	// Adopted means that ConnectTime is not that of a connection: an MQTT session has come without its
 	// client. Partial means that it was rebuilt from listings; see kept_device.go.
 	Adopted bool `json:"adopted,omitempty"`
 	Partial bool `json:"partial,omitempty"`
@@ -48,14 +48,15 @@ type lineage struct {
 	// Unsettled means that another broker may have an older copy of the session; see history.go.
 	Unsettled bool `json:"unsettled,omitempty"`
 	// Generation is the stamp of the connection with which the younger half of the history began.
-	Generation roaming.Stamp `json:"generation,omitempty"`
+	Generation roaming.ConnectTime `json:"generation,omitempty"`
 	// Created is when the session began on this broker, in ms since the epoch; 0 if that is unknown.
 	Created int64 `json:"created,omitempty"`
 }
 
-func (l *lineage) left() bool            { return l.Follows != 0 }
-func (l *lineage) latest() roaming.Stamp { return max(l.Stamp, l.Follows) }
-func (l *lineage) native() bool          { return !l.left() && (l.Native || l.Stamp == 0) }
+func (l *lineage) left() bool                  { return l.Follows != 0 }
+func (l *lineage) latest() roaming.ConnectTime { return max(l.ConnectTime, l.Follows) }
+
+func (l *lineage) native() bool { return !l.left() && (l.Native || l.ConnectTime == 0) }
 
 // claim is a connect between Devices.Claim and Devices.Open, or during
 // Subscribers.Fetch.
@@ -64,9 +65,9 @@ type claim struct {
 	conn       *conn.Conn
 	pinned     bool
 	offers     []*offer
-	beaten     roaming.Stamp // the highest stamp of an earlier connection
-	lost       bool          // a later connect is under way on another broker
-	incomplete bool          // as in roaming.Network.Flood
+	beaten     roaming.ConnectTime // the highest stamp of an earlier connection
+	lost       bool                // a later connect is under way on another broker
+	incomplete bool                // as in roaming.Network.Flood
 
 	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
 	kept      []*offer      // see kept.go
@@ -75,17 +76,17 @@ type claim struct {
 
 // ask floods a claim. If it returns true, it calls ready when the other brokers have answered.
 func (t *table) ask(x *claim, ready func()) (waits bool) {
-	isCleanStart := x.Born == x.Stamp
+	isCleanStart := x.Born == x.ConnectTime
 	attempts := 1
 	var echoed func(incomplete bool)
 	echoed = func(incomplete bool) {
 		x.incomplete = x.incomplete || incomplete
 		// An earlier connection has a higher stamp, so its broker's clock is ahead (invariant 1). A
 		// connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
-		if x.beaten >= x.Stamp && !x.lost && t.claims[x.ClientID] == x {
-			x.Stamp = t.network.NextStamp(x.beaten)
+		if x.beaten >= x.ConnectTime && !x.lost && t.claims[x.ClientID] == x {
+			x.ConnectTime = t.network.NextConnectTime(x.beaten)
 			if isCleanStart {
-				x.Born = x.Stamp
+				x.Born = x.ConnectTime
 			}
 			attempts++
 			if attempts <= maxAttempts && t.network.Flood(x.Claim, echoed) {
@@ -124,7 +125,7 @@ func (t *table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 	}
 	if !held { // a later session answers this, as it would answer an old copy
 		c = roaming.Claim{ClientID: clientID, Login: kept[0].Login, State: roaming.Left,
-			Stamp: kept[0].Stamp}
+			ConnectTime: kept[0].ConnectTime}
 	}
 	c.For = kept[0].peer
 	return c, true
@@ -135,9 +136,9 @@ func (s *session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.heade
 
 func (s *session) claim() roaming.Claim {
 	h := &s.header
-	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline, Stamp: h.latest(),
-		Born: h.Born, Native: h.native(), Will: s.client.willTopic()}
-	if h.Stamp == 0 { // it was stored before sessions had a lineage
+	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline,
+		ConnectTime: h.latest(), Born: h.Born, Native: h.native(), Will: s.client.willTopic()}
+	if h.ConnectTime == 0 { // it was stored before sessions had a lineage
 		c.Login = h.User
 	}
 	if h.left() {
@@ -180,9 +181,9 @@ func (t *table) noteClaim(c *roaming.Claim, from roaming.Route) {
 	if x := t.claims[c.ClientID]; x != nil && x.Login == c.Login {
 		// A connect is under way here. It must outbid all that came before it, but not a rival connect.
 		if c.State != roaming.Connecting {
-			x.beaten = max(x.beaten, c.Stamp)
+			x.beaten = max(x.beaten, c.ConnectTime)
 			x.contested = x.contested || c.State == roaming.Connected
-		} else if c.Stamp > x.Stamp {
+		} else if c.ConnectTime > x.ConnectTime {
 			x.lost = true
 		}
 	}
@@ -202,7 +203,7 @@ func (t *table) claimedSession(c *roaming.Claim, from roaming.Route, answered fu
 		return nil
 	}
 	// An earlier broker of this session is about to stop catching its late messages.
-	if c.Ending != nil && c.Stamp >= s.header.Born {
+	if c.Ending != nil && c.ConnectTime >= s.header.Born {
 		s.continueFrom(c.Ending.Topics)
 	}
 	return s
@@ -211,7 +212,7 @@ func (t *table) claimedSession(c *roaming.Claim, from roaming.Route, answered fu
 // yieldsTo reports whether a claim is that of the session's successor. A successor that is known
 // already counts too, because it repeats its claim to get a new offer.
 func (l *lineage) yieldsTo(c *roaming.Claim) bool {
-	return c.State != roaming.Left && c.Stamp > l.Stamp && c.Stamp >= l.Follows
+	return c.State != roaming.Left && c.ConnectTime > l.ConnectTime && c.ConnectTime >= l.Follows
 }
 
 // mustAnswer reports whether the sender of a claim that does not get the session must hear of it.
@@ -220,8 +221,8 @@ func (l *lineage) mustAnswer(c *roaming.Claim) bool {
 		return true // it needs the stamp that it has to outbid
 	}
 	// Either sender takes the answer for its successor's claim, and makes an offer.
-	isOlder := c.Stamp < l.Stamp
-	seeksThis := c.State == roaming.Left && c.Stamp == l.Stamp
+	isOlder := c.ConnectTime < l.ConnectTime
+	seeksThis := c.State == roaming.Left && c.ConnectTime == l.ConnectTime
 	return !l.left() && (isOlder || seeksThis)
 }
 

@@ -61,11 +61,11 @@ type departure struct {
 // returns the offer for that broker.
 func (s *session) leave(c *roaming.Claim) *offer {
 	t, h := s.t, &s.header
-	if c.Stamp > h.Follows { // a new successor; the known one only needs the offer again
+	if c.ConnectTime > h.Follows { // a new successor; the known one only needs the offer again
 		hadLeft := h.left()
 		wasCurrent := !hadLeft || s.departure.wasCurrent
 		s.endMove()
-		h.Follows = c.Stamp
+		h.Follows = c.ConnectTime
 		h.OfflineSince = t.rt.Wall()
 		if !hadLeft {
 			h.LeftAt = t.rt.Wall()
@@ -81,7 +81,7 @@ func (s *session) leave(c *roaming.Claim) *offer {
 		}
 	}
 	s.departure.answered = true
-	o := &offer{Stamp: h.Stamp, Born: h.Born, Taken: h.Taken}
+	o := &offer{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken}
 	s.describe(o)
 	return o
 }
@@ -127,7 +127,7 @@ func (s *session) describe(o *offer) {
 	own := s.t.liveSource()
 	// A session that is still arriving has frozen its own subscriptions.
 	if slices.Contains(s.header.Sources, own) {
-		own.Stamp = s.header.Stamp
+		own.ConnectTime = s.header.ConnectTime
 	}
 	o.Sources = append([]source{own}, s.header.Sources...)
 	o.Sources = o.Sources[:min(len(o.Sources), maxSources)]
@@ -202,7 +202,7 @@ func (d *departure) endIfSuperseded() {
 func (d *departure) onPull(p *pull, from roaming.Route) {
 	s := d.s
 	h := &s.header
-	if p.Stamp != h.Follows { // the client has moved on since the offer
+	if p.ConnectTime != h.Follows { // the client has moved on since the offer
 		return
 	}
 	if d.asked && d.pull != nil && p.All {
@@ -231,7 +231,7 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 		to, wanted := p.To[sub.Filter]
 		// The client has unsubscribed since. If it has subscribed again, that is a new subscription.
 		isReplaced := to.Definition != "" && to.Definition != definitionOf(sub)
-		if !wanted || isReplaced || sub.Stamp < p.Ended[sub.Filter] {
+		if !wanted || isReplaced || sub.ConnectTime < p.Ended[sub.Filter] {
 			s.remove(sub)
 		} else if sub.ownsDurable() && to.ID != 0 && !d.handOver(sub, to) {
 			d.handoverFailed()
@@ -272,16 +272,15 @@ func (d *departure) isRedirectedBy(p *pull, from roaming.Route) bool {
 // handOver starts the handovers of one subscription, and reports whether it could.
 func (d *departure) handOver(sub *Subscription, to successor) bool {
 	s := d.s
-	all, stamps := s.durablesOf(sub)
+	all, times := s.durablesOf(sub)
 	for i, durable := range all {
 		// A filter that was subscribed while the session was arriving has no live part. Its Durable
 		// gets what is published, but the offer lists it among the frozen ones.
-		isMain := durable.Key.Name == sub.Durable
+		// A kept source is never that Durable, although a stand-in may have the same connect time.
 		only := d.pull.Only
-		if only != nil && only.Kept { // a stand-in may share its stamp with that source
-			isMain = false
-		}
-		awaited := only != nil && (only.Stamp == stamps[i] || (isMain && only.Stamp == s.header.Stamp))
+		isMain := only != nil && !only.Kept && durable.Key.Name == sub.Durable
+		awaitsMain := isMain && only.ConnectTime == s.header.ConnectTime
+		awaited := awaitsMain || (only != nil && only.ConnectTime == times[i])
 		if awaited && durable.Copying {
 			d.due[durable] = math.MaxInt64
 		} else if awaited && durable.Size() > 0 {

@@ -120,7 +120,7 @@ func (s *Device) ended() {
 func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 	switch h := &s.header; {
 	case c.State == roaming.Ended:
-		if s.conn == nil && h.latest() <= c.Stamp { // else the client has connected again since
+		if s.conn == nil && h.latest() <= c.ConnectTime { // else the client has connected again since
 			s.DropWill()
 			s.t.end(s.session)
 		}
@@ -147,8 +147,9 @@ func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	s.closeForSuccessor()
 	// The session ends with its connection, or the client has asked for a clean start since. The
 	// offer is then empty, and only continues the takeoverStreak.
-	if h.Expiry == 0 || h.Stamp < c.Born {
-		s.send(to, note{Offer: &offer{Stamp: h.Stamp, Born: h.Born, Taken: h.Taken, Rounds: rounds}})
+	if h.Expiry == 0 || h.ConnectTime < c.Born {
+		empty := &offer{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken, Rounds: rounds}
+		s.send(to, note{Offer: empty})
 		s.t.end(s.session)
 		answered()
 		return

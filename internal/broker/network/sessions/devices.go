@@ -98,7 +98,7 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 		}
 		s.applyRights(c.Rights)
 	}
-	if s != nil && (s.header.Stamp < claim.Born || s.header.Expiry == 0) {
+	if s != nil && (s.header.ConnectTime < claim.Born || s.header.Expiry == 0) {
 		t.end(s.session)
 		s = nil
 	}
@@ -186,11 +186,11 @@ func (t *Devices) newClaim(c *conn.Conn, r Request) *claim {
 		x.Native = s.header.native()
 	}
 	for _, l := range t.directory.keptListings(x.ClientID, x.Login) {
-		x.beaten = max(x.beaten, l.Stamp)
+		x.beaten = max(x.beaten, l.ConnectTime)
 	}
-	x.Stamp = t.network.NextStamp(x.beaten)
+	x.ConnectTime = t.network.NextConnectTime(x.beaten)
 	if r.CleanStart {
-		x.Born = x.Stamp
+		x.Born = x.ConnectTime
 		x.Native = false
 	}
 	if r.Will != nil {
@@ -246,8 +246,8 @@ func (t *Devices) Claimed(c *roaming.Claim, from roaming.Route, answered func())
 	}
 }
 
-// Noted implements roaming.Sessions.
-func (t *Devices) Noted(text []byte, from roaming.Route) (valid bool) {
+// OnSessionMessage implements roaming.Sessions.
+func (t *Devices) OnSessionMessage(text []byte, from roaming.Route) (valid bool) {
 	n, valid := t.decode(text, from)
 	if n == nil {
 		return valid

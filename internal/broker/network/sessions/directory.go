@@ -46,10 +46,10 @@ type directory struct {
 	sibling *directory
 
 	// These let neighbours see that the store is an older one; see directory_restore.go.
-	run       uint64        // random
-	stored    roaming.Stamp // the highest that the store has had at the start
-	erased    roaming.Stamp // the highest that may be in no session's record
-	synced    roaming.Stamp // in MQTT: the highest that is known to be on disk
+	run       uint64              // random
+	stored    roaming.ConnectTime // the highest that the store has had at the start
+	erased    roaming.ConnectTime // the highest that may be in no session's record
+	synced    roaming.ConnectTime // in MQTT: the highest that is known to be on disk
 	isSyncing bool
 	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.
 	wasEmptied bool
@@ -81,7 +81,7 @@ type peerEntry struct {
 	// Run is listMark.Run of its last list.
 	Run uint64 `json:"run,omitempty"`
 	// Synced is its latest directory.synced.
-	Synced roaming.Stamp `json:"synced,omitempty"`
+	Synced roaming.ConnectTime `json:"synced,omitempty"`
 
 	spare     []*dest.Durable   // those that its last review has found to have spare copies
 	release   func()            // nil unless its messages are held until its list begins
@@ -101,7 +101,7 @@ type listing struct {
 	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
 	After int64 `json:"after"`
 	// Listed is a stamp that the neighbour's store has, unless that is older than the subscription.
-	Listed roaming.Stamp `json:"listed,omitempty"`
+	Listed roaming.ConnectTime `json:"listed,omitempty"`
 	// Taken means that the subscriber's later broker gets all messages that are kept for it.
 	Taken bool `json:"taken,omitempty"`
 	// Fed means that Group has got the kept messages on this broker; see feedGroups.
@@ -127,31 +127,31 @@ type listingKey struct {
 
 // directoryRecord has Entry, Listing or Erased.
 type directoryRecord struct {
-	Version int              `json:"version"`
-	Peer    message.BrokerID `json:"peer"`
-	Entry   *peerEntry       `json:"entry,omitempty"`
-	Listing *listing         `json:"listing,omitempty"`
-	Erased  roaming.Stamp    `json:"erased,omitempty"`
+	Version int                 `json:"version"`
+	Peer    message.BrokerID    `json:"peer"`
+	Entry   *peerEntry          `json:"entry,omitempty"`
+	Listing *listing            `json:"listing,omitempty"`
+	Erased  roaming.ConnectTime `json:"erased,omitempty"`
 }
 
 // holds tells a neighbour of one durable subscription of a session.
 type holds struct {
-	Topic string        `json:"topic"`
-	Group string        `json:"group,omitempty"` // the name of a shared subscription
-	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the session
-	Left  bool          `json:"left,omitempty"`
-	Gone  bool          `json:"gone,omitempty"`
+	Topic       string              `json:"topic"`
+	Group       string              `json:"group,omitempty"` // the name of a shared subscription
+	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"` // of the session
+	Left        bool                `json:"left,omitempty"`
+	Gone        bool                `json:"gone,omitempty"`
 
 	// The rest lets the neighbour continue the subscription. It is sent from 0.6.0 on.
-	Subscribed roaming.Stamp `json:"subscribed,omitempty"` // Subscription.Stamp, and never 0
-	Selector   string        `json:"selector,omitempty"`
-	NoLocal    bool          `json:"noLocal,omitempty"`
-	User       string        `json:"user,omitempty"`  // as in offer
-	Owner      string        `json:"owner,omitempty"` // as in offer
-	Device     deviceHolds   `json:"device,omitzero"`
-	// Announced is session.announced, for Subscribers.
-	// A crash may lose a later Stamp, and is no restore.
-	Announced roaming.Stamp `json:"announced,omitempty"`
+	Subscribed roaming.ConnectTime `json:"subscribed,omitempty"` // of the Subscription; never 0
+	Selector   string              `json:"selector,omitempty"`
+	NoLocal    bool                `json:"noLocal,omitempty"`
+	User       string              `json:"user,omitempty"`  // as in offer
+	Owner      string              `json:"owner,omitempty"` // as in offer
+	Device     deviceHolds         `json:"device,omitzero"`
+	// Announced is session.announced, for Subscribers. A crash may lose a later ConnectTime, and is no
+	// restore.
+	Announced roaming.ConnectTime `json:"announced,omitempty"`
 }
 
 // listMark is a note about all sessions of its sender.
@@ -161,9 +161,9 @@ type listMark struct {
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
 	// Run, Stored and Synced are as in directory. They come with Begins, from 0.6.0 on.
-	Run    uint64        `json:"run,omitempty"`
-	Stored roaming.Stamp `json:"stored,omitempty"`
-	Synced roaming.Stamp `json:"synced,omitempty"`
+	Run    uint64              `json:"run,omitempty"`
+	Stored roaming.ConnectTime `json:"stored,omitempty"`
+	Synced roaming.ConnectTime `json:"synced,omitempty"`
 	// Number orders the lists of one Run. It comes with Run, from 0.7.0 on.
 	Number uint64 `json:"number,omitempty"`
 }
@@ -173,7 +173,7 @@ func (s *session) announce(sub *Subscription) {
 	if sub.Durable == "" || s.header.Pinned {
 		return
 	}
-	s.announced = s.header.Stamp
+	s.announced = s.header.ConnectTime
 	if d := &s.t.directory; !d.active {
 		d.activate()
 	} else if s.t.network.Joined() {
@@ -203,11 +203,11 @@ func (s *session) announceChange() {
 
 func (s *session) holdsNote(sub *Subscription) []byte {
 	h := &s.header
-	x := &holds{Topic: sub.Topic, Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
+	x := &holds{Topic: sub.Topic, Group: sub.group(), ConnectTime: h.ConnectTime, Left: h.left(),
 		Gone: s.subscriptions[sub.Filter] == nil}
 	mayContinue := h.Expiry > 0 && !h.Provisional
 	if s.t.outlivesBrokers() && !x.Gone && mayContinue {
-		x.Subscribed = max(sub.Stamp, someStamp)
+		x.Subscribed = max(sub.ConnectTime, someStamp)
 		x.Selector = sub.Selector
 		x.NoLocal = sub.NoLocal
 		x.User = h.User
@@ -401,21 +401,21 @@ func (n *note) stripListing() {
 		n.List.Number = 0
 	}
 	if h := n.Holds; h != nil {
-		*h = holds{Topic: h.Topic, Group: h.Group, Stamp: h.Stamp, Left: h.Left, Gone: h.Gone}
+		*h = holds{Topic: h.Topic, Group: h.Group, ConnectTime: h.ConnectTime, Left: h.Left, Gone: h.Gone}
 	}
 }
 
 func (h *holds) valid() bool {
 	return dest.CheckName(message.Destination{Kind: message.Topic, Name: h.Topic}) == nil &&
-		h.Stamp.Valid() && h.Subscribed.Valid() && h.validForDevice()
+		h.ConnectTime.Valid() && h.Subscribed.Valid() && h.validForDevice()
 }
 
 // listed returns the value of listing.Listed.
-func (h *holds) listed() roaming.Stamp {
+func (h *holds) listed() roaming.ConnectTime {
 	if h.Device.Filter != "" {
 		return h.Device.Made
 	}
-	return cmp.Or(h.Announced, h.Stamp)
+	return cmp.Or(h.Announced, h.ConnectTime)
 }
 
 // isOfOtherList reports whether a mark belongs to a list that the current list has replaced. A
@@ -600,7 +600,8 @@ func (d *directory) latest(clientID, login, topic string) (found *listing) {
 			continue
 		}
 		// A stand-in has the stamp of the session that it stands for.
-		if found == nil || l.Stamp > found.Stamp || (l.Stamp == found.Stamp && found.Left) {
+		if found == nil || l.ConnectTime > found.ConnectTime ||
+			(l.ConnectTime == found.ConnectTime && found.Left) {
 			found = l
 		}
 	}

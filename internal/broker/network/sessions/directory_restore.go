@@ -44,7 +44,7 @@ func (d *directory) firstMark() *listMark {
 }
 
 // noteErased keeps the stamp of a session that has ended, if no stored one may be as high.
-func (d *directory) noteErased(stamp roaming.Stamp) {
+func (d *directory) noteErased(stamp roaming.ConnectTime) {
 	if d.t.outlivesBrokers() && stamp > d.erased {
 		d.erased = stamp
 		d.put(d.key(), directoryRecord{Erased: stamp})
@@ -53,13 +53,13 @@ func (d *directory) noteErased(stamp roaming.Stamp) {
 
 // nextMade returns the stamp of a new MQTT subscription, and stores it as the highest. The stamp of
 // its connection would not do, because a backup may be taken between two of its subscribes.
-func (d *directory) nextMade() roaming.Stamp {
-	d.noteStamp(max(d.erased+1, d.t.network.NextStamp(0)))
+func (d *directory) nextMade() roaming.ConnectTime {
+	d.noteStamp(max(d.erased+1, d.t.network.NextConnectTime(0)))
 	return d.erased
 }
 
 // noteStamp stores the stamp of an MQTT connect or subscribe, and then reports it as synced.
-func (d *directory) noteStamp(stamp roaming.Stamp) {
+func (d *directory) noteStamp(stamp roaming.ConnectTime) {
 	d.noteErased(stamp)
 	if d.isSyncing || d.synced == d.erased || !d.t.rt.Persistent {
 		return
@@ -76,7 +76,7 @@ func (d *directory) noteStamp(stamp roaming.Stamp) {
 	})
 }
 
-func (d *directory) onSynced(peer message.BrokerID, stamp roaming.Stamp) {
+func (d *directory) onSynced(peer message.BrokerID, stamp roaming.ConnectTime) {
 	if p := d.peers[peer]; p != nil && d.t.outlivesBrokers() && stamp > p.Synced {
 		p.Synced = stamp
 		d.putPeer(peer)
@@ -133,7 +133,7 @@ func (d *directory) adoptForgotten(peer message.BrokerID, m *listMark) {
 	for _, l := range d.listingsOf(peer) {
 		isNewer := l.Listed > m.Stored
 		if d.t.isMQTT() {
-			isNewer = isBehind && max(l.Listed, l.Stamp) > m.Stored
+			isNewer = isBehind && max(l.Listed, l.ConnectTime) > m.Stored
 		}
 		if hasRestarted && isNewer && !l.Forgotten {
 			l.Forgotten = true

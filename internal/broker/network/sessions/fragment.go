@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// fragmentBytes leaves room for base64 within roaming.MaxNoteBytes.
-const fragmentBytes = roaming.MaxNoteBytes / 2
+// fragmentBytes leaves room for base64 within roaming.MaxPayloadBytes.
+const fragmentBytes = roaming.MaxPayloadBytes / 2
 
 // fragment is a piece of a note that is too large for one command. The pieces are sent in one event
 // and along one path, so no other note of their sender comes between them.

@@ -37,8 +37,8 @@ const (
 // history is what the client of a session has acknowledged and unsubscribed.
 type history struct {
 	s          *session
-	consumed   map[string]*consumed     // by filter
-	ended      map[string]roaming.Stamp // by filter; see recordEnd
+	consumed   map[string]*consumed           // by filter
+	ended      map[string]roaming.ConnectTime // by filter; see recordEnd
 	unfinished map[unfinished]bool
 	asking     loop.Timer // see askLater
 	// marked has the messages that a copy of a subscriber's subscription has marked as redelivered.
@@ -200,13 +200,13 @@ func (h *history) merge(byFilter map[string][2][]byte) {
 
 // recordEnd records that the client has unsubscribed a filter during the connection with a stamp.
 // That ends the filter's subscriptions of earlier connections, on whichever broker they are.
-func (h *history) recordEnd(filter string, stamp roaming.Stamp) {
+func (h *history) recordEnd(filter string, stamp roaming.ConnectTime) {
 	before, known := h.ended[filter]
 	if stamp <= before || (!known && len(h.ended) >= maxEnded) {
 		return
 	}
 	if h.ended == nil {
-		h.ended = map[string]roaming.Stamp{}
+		h.ended = map[string]roaming.ConnectTime{}
 	}
 	h.ended[filter] = stamp
 	h.s.put(endedKey+filter, stamp)
@@ -228,7 +228,7 @@ func (h *history) mergeEnded(offers ...*offer) {
 	}
 }
 
-func (h *history) hasEnded(sub *Subscription) bool { return sub.Stamp < h.ended[sub.Filter] }
+func (h *history) hasEnded(sub *Subscription) bool { return sub.ConnectTime < h.ended[sub.Filter] }
 
 // isSubscribedAgain reports whether an offer has a subscription that began after the filter's end.
 func (h *history) isSubscribedAgain(filter string, offers []*offer) bool {
@@ -240,7 +240,7 @@ func (h *history) isSubscribedAgain(filter string, offers []*offer) bool {
 }
 
 // forgetEnded forgets the unsubscribes of the connections before a stamp.
-func (h *history) forgetEnded(before roaming.Stamp) {
+func (h *history) forgetEnded(before roaming.ConnectTime) {
 	for _, filter := range slices.Sorted(maps.Keys(h.ended)) {
 		if h.ended[filter] < before {
 			delete(h.ended, filter)
@@ -253,7 +253,7 @@ func (h *history) forgetEnded(before roaming.Stamp) {
 func (h *history) unsettle() {
 	if header := &h.s.header; !header.Unsettled {
 		header.Unsettled = true
-		header.Generation = cmp.Or(header.Generation, header.Stamp)
+		header.Generation = cmp.Or(header.Generation, header.ConnectTime)
 		for _, old := range h.consumed {
 			old.unsaved = true
 		}
@@ -273,7 +273,7 @@ func (h *history) startGeneration() {
 	}
 	h.marked.Rotate()
 	h.hasOwnMarks = false
-	s.header.Generation = s.header.Stamp
+	s.header.Generation = s.header.ConnectTime
 }
 
 // settle deletes the stored history. The caller must save the header.
@@ -313,12 +313,12 @@ func (h *history) restoreConsumed(key string, value []byte) error {
 
 // restoreEnded reads a record that recordEnd has written.
 func (h *history) restoreEnded(filter string, value []byte) error {
-	var stamp roaming.Stamp
+	var stamp roaming.ConnectTime
 	if json.Unmarshal(value, &stamp) != nil {
 		return errMalformed
 	}
 	if h.ended == nil {
-		h.ended = map[string]roaming.Stamp{}
+		h.ended = map[string]roaming.ConnectTime{}
 	}
 	h.ended[filter] = stamp
 	return nil

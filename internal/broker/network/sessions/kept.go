@@ -27,7 +27,7 @@ import (
 
 // standInStamp is the stamp of a session of Subscribers that exists only to hand kept messages
 // over. It is above someStamp, and below that of any connection.
-const standInStamp roaming.Stamp = 2
+const standInStamp roaming.ConnectTime = 2
 
 // backlog is the messages that this broker keeps for one subscription of an absent neighbour.
 type backlog struct {
@@ -52,7 +52,8 @@ func (d *directory) keptOfAnyLogin(clientID string) (all []*listing) {
 		}
 	}
 	slices.SortFunc(all, func(a, b *listing) int {
-		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.peer, b.peer), compareListings(a, b))
+		return cmp.Or(cmp.Compare(a.ConnectTime, b.ConnectTime), cmp.Compare(a.peer, b.peer),
+			compareListings(a, b))
 	})
 	return all
 }
@@ -100,7 +101,7 @@ func (l *listing) isBeingCopied() bool { return l.copy != nil && !l.copy.Dest.Go
 
 // source returns the name that the listing's messages have as a source on a broker.
 func (l *listing) source(on message.BrokerID) source {
-	return source{Broker: on, Stamp: max(l.Stamp, someStamp), Kept: true}
+	return source{Broker: on, ConnectTime: max(l.ConnectTime, someStamp), Kept: true}
 }
 
 // subscription returns what the listing stands for, or nil if its neighbour has not said that.
@@ -112,7 +113,7 @@ func (l *listing) subscription() *Subscription {
 		return l.deviceSubscription()
 	}
 	return &Subscription{Filter: jmsFilter, QoS: 1, Topic: l.Topic, Selector: l.Selector,
-		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, Stamp: l.Subscribed}
+		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, ConnectTime: l.Subscribed}
 }
 
 // keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic. The
@@ -124,7 +125,7 @@ func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 		sub := l.subscription()
 		if sub == nil && wanted != nil && wanted.Topic == l.Topic {
 			sub = wanted.portable()
-			sub.Stamp = l.Stamp
+			sub.ConnectTime = l.ConnectTime
 		}
 		if sub == nil {
 			return nil
@@ -136,9 +137,10 @@ func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 
 // newKeptOffer returns an offer for the session of a listing, still without subscriptions.
 func (t *table) newKeptOffer(l *listing) *offer {
-	o := &offer{Stamp: l.Stamp, Taken: l.Left, User: l.User, Sources: []source{l.source(t.rt.ID)}}
+	o := &offer{ConnectTime: l.ConnectTime, Taken: l.Left, User: l.User,
+		Sources: []source{l.source(t.rt.ID)}}
 	if t.isMQTT() {
-		o.Born = min(l.Device.Born, l.Stamp)
+		o.Born = min(l.Device.Born, l.ConnectTime)
 		o.Expiry = l.Device.Expiry
 		o.Owners = map[string]string{}
 		o.Partial = true
@@ -187,11 +189,11 @@ func (t *table) offerKept(c *roaming.Claim, to roaming.Route) {
 		if o == nil || to.Broker() == l.peer || !o.isReadableBy(to) {
 			continue
 		}
-		if c.Stamp > l.Stamp && slices.ContainsFunc(o.Subscriptions, isCarried) {
+		if c.ConnectTime > l.ConnectTime && slices.ContainsFunc(o.Subscriptions, isCarried) {
 			t.send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o})
 		} else if t.isMQTT() && c.State == roaming.Connecting { // the stamp that it has to outbid
 			t.network.Answer(to, roaming.Claim{ClientID: c.ClientID, Login: c.Login,
-				State: roaming.Left, Stamp: l.Stamp})
+				State: roaming.Left, ConnectTime: l.ConnectTime})
 		}
 	}
 }
@@ -206,7 +208,7 @@ func (t *table) seekSuccessors(peer message.BrokerID) {
 			continue
 		}
 		s := t.byClientID[l.ClientID]
-		if s == nil || s.header.left() || s.header.Stamp <= l.Stamp {
+		if s == nil || s.header.left() || s.header.ConnectTime <= l.ConnectTime {
 			asked = append(asked, l.ClientID)
 		} else if o := t.keptOffer(listings, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
 			s.onLateKept(o)
@@ -217,7 +219,7 @@ func (t *table) seekSuccessors(peer message.BrokerID) {
 
 // onLateKept handles an offer of kept messages that comes after the claim.
 func (s *session) onLateKept(o *offer) {
-	if o.Stamp < s.header.Stamp && s.accepts(o) {
+	if o.ConnectTime < s.header.ConnectTime && s.accepts(o) {
 		s.client.acceptKept(o)
 	}
 }
@@ -304,12 +306,12 @@ func (t *table) onKeptPull(n *note, from roaming.Route) *session {
 	for _, listings := range bySession(t.directory.keptListings(n.ClientID, n.Login)) {
 		s := t.byClientID[n.ClientID]
 		// The subscriber has moved again since the pull, perhaps to this broker.
-		hasMovedOn := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.Stamp)
+		hasMovedOn := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.ConnectTime)
 		if hasMovedOn || t.isOccupied(n.ClientID, n.Login) {
 			continue
 		}
 		if asked := t.applyPull(p, listings, from); len(asked) > 0 {
-			t.standIn(asked, p.Stamp)
+			t.standIn(asked, p.ConnectTime)
 		}
 	}
 	s := t.sessionFor(n.ClientID, n.Login, from)
@@ -325,14 +327,14 @@ func (t *table) onKeptPull(n *note, from roaming.Route) *session {
 func (t *table) applyPull(p *pull, listings []*listing, from roaming.Route) (asked []*listing) {
 	for _, l := range listings {
 		sub := l.subscription()
-		if sub == nil || l.Stamp >= p.Stamp || !from.MayRead(l.Topic) {
+		if sub == nil || l.ConnectTime >= p.ConnectTime || !from.MayRead(l.Topic) {
 			continue
 		}
 		to, isSubscribed := p.To[sub.Filter]
 		// A successor without an ID keeps no messages any more.
 		isChanged := to.ID == 0 || (to.Definition != "" && to.Definition != definitionOf(sub))
-		isReplaced := isChanged || sub.Stamp < p.Ended[sub.Filter]
-		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
+		isReplaced := isChanged || sub.ConnectTime < p.Ended[sub.Filter]
+		isAsked := p.All || (p.Only != nil && p.Only.ConnectTime == l.source(t.rt.ID).ConnectTime)
 		switch {
 		case !isSubscribed || isReplaced: // one broker would delete the messages too
 			t.directory.setTaken(l)
@@ -365,7 +367,7 @@ func (t *table) reaches(to roaming.Route, l *listing) bool {
 
 // standIn copies the kept messages of an element of bySession into a session that has left, and
 // returns that session. follows is the stamp of the successor, if the session is new.
-func (t *table) standIn(listings []*listing, follows roaming.Stamp) *session {
+func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *session {
 	s := t.byClientID[listings[0].ClientID]
 	isNew := s == nil
 	if isNew {
@@ -421,7 +423,7 @@ func (s *session) copyKept(backlogs []backlog) {
 			continue
 		}
 		sub = new(*sub)
-		p := part{Name: s.client.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp,
+		p := part{Name: s.client.createDurable(sub, true), ConnectTime: l.source(s.t.rt.ID).ConnectTime,
 			IsMarked: !l.Left}
 		sub.Parts = append(slices.Clip(sub.Parts), p)
 		s.store(sub)
@@ -475,7 +477,7 @@ func (t *table) isOccupied(clientID, login string) bool {
 // dropEnded gives up the kept messages of a session that has expired, or had a clean start.
 func (d *directory) dropEnded(c *roaming.Claim, from roaming.Route) {
 	for _, l := range d.keptListings(c.ClientID, c.Login) {
-		hasEnded := l.Stamp < c.Born || (c.State == roaming.Ended && l.Stamp <= c.Stamp)
+		hasEnded := l.ConnectTime < c.Born || (c.State == roaming.Ended && l.ConnectTime <= c.ConnectTime)
 		if hasEnded && from.MayRead(l.Topic) {
 			d.setTaken(l)
 		}

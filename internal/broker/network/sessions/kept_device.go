@@ -24,13 +24,13 @@ import (
 // deviceHolds is the part of holds that only an MQTT session has. The fields are as in Subscription
 // and header.
 type deviceHolds struct {
-	Filter            string        `json:"filter"`
-	QoS               uint8         `json:"qos,omitempty"`
-	RetainAsPublished bool          `json:"retainAsPublished,omitempty"`
-	Identifier        uint32        `json:"identifier,omitempty"`
-	Made              roaming.Stamp `json:"made,omitempty"`
-	Expiry            uint32        `json:"expiry"`
-	Born              roaming.Stamp `json:"born,omitempty"`
+	Filter            string              `json:"filter"`
+	QoS               uint8               `json:"qos,omitempty"`
+	RetainAsPublished bool                `json:"retainAsPublished,omitempty"`
+	Identifier        uint32              `json:"identifier,omitempty"`
+	Made              roaming.ConnectTime `json:"made,omitempty"`
+	Expiry            uint32              `json:"expiry"`
+	Born              roaming.ConnectTime `json:"born,omitempty"`
 }
 
 func (s *session) deviceHolds(sub *Subscription) deviceHolds {
@@ -55,7 +55,7 @@ func (h *holds) validForDevice() bool {
 // matters only if another copy of the session may have an unsubscribe.
 func (s *session) outdatesListing(old, sub *Subscription) bool {
 	hasOtherOptions := s.deviceHolds(old) != s.deviceHolds(sub) || old.NoLocal != sub.NoLocal
-	return hasOtherOptions || (s.header.Unsettled && old.Stamp != sub.Stamp)
+	return hasOtherOptions || (s.header.Unsettled && old.ConnectTime != sub.ConnectTime)
 }
 
 func (l *listing) deviceSubscription() *Subscription {
@@ -63,13 +63,13 @@ func (l *listing) deviceSubscription() *Subscription {
 	return &Subscription{Filter: d.Filter, QoS: d.QoS, NoLocal: l.NoLocal,
 		RetainAsPublished: d.RetainAsPublished, Identifier: d.Identifier, Topic: l.Topic,
 		Durable: cmp.Or(l.Group, DurableName(d.Filter, max(1, d.QoS))), Shared: l.Group != "",
-		Stamp: l.Subscribed}
+		ConnectTime: l.Subscribed}
 }
 
 func (s *Device) standIn(backlogs []backlog, isNew bool) {
 	if h, first := &s.header, backlogs[0].listing; isNew {
 		h.Login = first.Login
-		h.Stamp = max(first.Stamp, standInStamp) // only a later clean start may end it
+		h.ConnectTime = max(first.ConnectTime, standInStamp) // only a later clean start may end it
 		h.Expiry = first.Device.Expiry
 		h.OfflineSince = s.t.rt.Wall()
 		h.Partial = true
@@ -81,7 +81,7 @@ func (s *Device) standIn(backlogs []backlog, isNew bool) {
 			continue
 		}
 		if !l.Forgotten {
-			b.sub.Presumed = l.Stamp
+			b.sub.Presumed = l.ConnectTime
 		}
 		s.announceOwner(s.adoptBacklog(b), l.Owner)
 	}
@@ -112,7 +112,7 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 		s.announceChange()
 	}
 	if s.t.outlivesBrokers() && len(s.subscriptions) > 0 {
-		s.t.directory.noteStamp(h.Stamp)
+		s.t.directory.noteStamp(h.ConnectTime)
 	}
 	if h.Partial {
 		present = false
@@ -130,7 +130,7 @@ func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 	}
 	h := &s.header
 	had := maps.Clone(s.subscriptions)
-	known := h.Stamp
+	known := h.ConnectTime
 	present = s.takeState(cl, resumed)
 	if s.t.isOccupied(h.ClientID, h.Login) {
 		return present
@@ -138,7 +138,7 @@ func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 	known = max(known, h.Merged)
 	kept := slices.DeleteFunc(cl.kept, func(o *offer) bool { return !s.accepts(o) })
 	for _, o := range kept {
-		if o.Stamp > known && o.Stamp >= h.Born { // the latest state is out of reach
+		if o.ConnectTime > known && o.ConnectTime >= h.Born { // the latest state is out of reach
 			h.Partial = true
 			h.Expiry = max(h.Expiry, o.Expiry) // as in inherit
 		}
@@ -165,7 +165,7 @@ func (s *Device) acceptKept(o *offer) {
 func (s *Device) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscription) {
 	h := &s.header
 	s.t.directory.dropEnded(new(s.claim()), roaming.Route{})
-	kept = slices.DeleteFunc(kept, func(o *offer) bool { return o.Stamp < h.Born })
+	kept = slices.DeleteFunc(kept, func(o *offer) bool { return o.ConnectTime < h.Born })
 	if len(kept) == 0 {
 		return nil
 	}
@@ -187,7 +187,7 @@ func (s *Device) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscript
 func (s *Device) addKeptFilters(o *offer) (added []*Subscription) {
 	h := &s.header
 	// The session descends from that connection, so the client has unsubscribed whatever it lacks.
-	if o.Stamp <= h.Merged && (o.Taken || !h.Adopted || !h.Partial) {
+	if o.ConnectTime <= h.Merged && (o.Taken || !h.Adopted || !h.Partial) {
 		return nil
 	}
 	for _, sub := range o.Subscriptions {
@@ -195,10 +195,10 @@ func (s *Device) addKeptFilters(o *offer) (added []*Subscription) {
 			continue
 		}
 		if s.conn != nil {
-			sub.Presumed = o.Stamp
+			sub.Presumed = o.ConnectTime
 		}
 		if sub = s.adopt(sub); sub.ownsDurable() {
-			s.makeRoom(sub, h.Stamp)
+			s.makeRoom(sub, h.ConnectTime)
 			sub = s.subscriptions[sub.Filter]
 		}
 		if s.rights == nil {

@@ -298,10 +298,10 @@ func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
 	var isListedFor bool
 	for _, l := range d.byClientID[c.ClientID] {
 		isListedFor = isListedFor || l.peer == c.For
-		isSameSession := l.Login == c.Login && l.Stamp >= c.Born
+		isSameSession := l.Login == c.Login && l.ConnectTime >= c.Born
 		isOfSender := l.peer == sender && isSameSession
-		if isOfSender && c.State != roaming.Left && c.User == "" && c.Stamp > l.Stamp {
-			l.Stamp = c.Stamp // the neighbour lists a subscription only when it arrives
+		if isOfSender && c.State != roaming.Left && c.User == "" && c.ConnectTime > l.ConnectTime {
+			l.ConnectTime = c.ConnectTime // the neighbour lists a subscription only when it arrives
 			d.putListing(l)
 		}
 	}

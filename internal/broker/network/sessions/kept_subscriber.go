@@ -35,7 +35,7 @@ func (s *subscriber) prepareCopy(l *listing, k *dest.Kept) { k.HasCopies = s.may
 func (s *subscriber) standIn(backlogs []backlog, isNew bool) {
 	if isNew {
 		s.header.Expiry = Never
-		s.header.Stamp = standInStamp
+		s.header.ConnectTime = standInStamp
 		s.depart()
 	}
 	s.keepOnly(definitionOf(backlogs[0].sub))
@@ -65,7 +65,7 @@ func (s *subscriber) beginWithKept(kept []*offer) {
 		s.adopt(kept[i].Subscriptions[0])
 	}
 	if !slices.Contains(h.Sources, s.t.liveSource()) {
-		s.makeRoom(s.subscriptions[jmsFilter], h.Stamp)
+		s.makeRoom(s.subscriptions[jmsFilter], h.ConnectTime)
 		s.putLiveLast()
 	}
 	s.putKeptFirst()
@@ -75,7 +75,7 @@ func (s *subscriber) beginWithKept(kept []*offer) {
 // neighbour of a listing, and so has handed messages over to that.
 func (s *subscriber) mayHaveFed(l *listing) bool {
 	for _, other := range s.t.directory.byClientID[l.ClientID] {
-		if other.peer != l.peer && other.Stamp < l.Stamp {
+		if other.peer != l.peer && other.ConnectTime < l.ConnectTime {
 			return true
 		}
 	}

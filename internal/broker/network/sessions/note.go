@@ -39,7 +39,7 @@ type note struct {
 	Holds *holds    `json:"holds,omitempty"`
 	List  *listMark `json:"list,omitempty"`
 	// Synced is directory.synced, for a neighbour.
-	Synced roaming.Stamp `json:"synced,omitempty"`
+	Synced roaming.ConnectTime `json:"synced,omitempty"`
 }
 
 // earlyOffer returns Kept or Yield, or nil if the note has neither.
@@ -52,10 +52,10 @@ func (n note) encode() []byte {
 
 // offer is the answer of a session that has left to its successor's claim.
 type offer struct {
-	Stamp  roaming.Stamp `json:"stamp"`
-	Born   roaming.Stamp `json:"born,omitempty"`
-	Taken  bool          `json:"taken,omitempty"`
-	Rounds int           `json:"rounds,omitempty"` // of a takeoverStreak
+	ConnectTime roaming.ConnectTime `json:"stamp"`
+	Born        roaming.ConnectTime `json:"born,omitempty"`
+	Taken       bool                `json:"taken,omitempty"`
+	Rounds      int                 `json:"rounds,omitempty"` // of a takeoverStreak
 	// Expiry is 0 if the session has ended with its connection. The rest is then empty.
 	Expiry        uint32               `json:"expiry,omitempty"`
 	Subscriptions []*Subscription      `json:"subscriptions,omitempty"`
@@ -64,8 +64,8 @@ type offer struct {
 	Received      []uint16             `json:"received,omitempty"`
 	Consumed      map[string][2][]byte `json:"consumed,omitempty"` // an audit.Digest by filter
 	// Ended has the stamps of the connections that have unsubscribed filters.
-	Ended      map[string]roaming.Stamp `json:"ended,omitempty"`
-	Generation roaming.Stamp            `json:"generation,omitempty"` // as in lineage
+	Ended      map[string]roaming.ConnectTime `json:"ended,omitempty"`
+	Generation roaming.ConnectTime            `json:"generation,omitempty"` // as in lineage
 	// Asks means that the sender floods a claim with a roaming.Ending before it ends the session.
 	Asks bool `json:"asks,omitempty"`
 	// User is header.User, in Subscribers, Kept and Yield.
@@ -114,15 +114,15 @@ func (o *offer) isReadableBy(r roaming.Route) bool {
 // source names one durable subscription for each of a session's filters.
 type source struct {
 	Broker message.BrokerID `json:"broker"`
-	// Stamp is as in part: livePart for those that get what is published on Broker.
-	Stamp roaming.Stamp `json:"stamp,omitempty"`
+	// ConnectTime is as in part: livePart for those that get what is published on Broker.
+	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
 	// Kept means that Broker has kept the messages for an absent neighbour.
 	Kept bool `json:"kept,omitempty"`
 }
 
 // pull is the successor's answer to an offer, once it has stored the subscriptions.
 type pull struct {
-	Stamp roaming.Stamp `json:"stamp"`
+	ConnectTime roaming.ConnectTime `json:"stamp"`
 	// To has the successor's filters. The value is zero unless it has a durable subscription.
 	To map[string]successor `json:"to"`
 	// Only asks for the messages of one source, and for progress notes with Number. All asks for all
@@ -131,7 +131,7 @@ type pull struct {
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
 	// Ended is as in offer, for the filters in To. They were subscribed anew.
-	Ended map[string]roaming.Stamp `json:"ended,omitempty"`
+	Ended map[string]roaming.ConnectTime `json:"ended,omitempty"`
 	// Gap, in Subscribers, says which messages to mark as redelivered.
 	Gap *pullGap `json:"doubt,omitempty"`
 	// Forgotten is as in offer. It matters to a session whose Gap ends with this pull.
@@ -171,7 +171,7 @@ func (s *session) send(to roaming.Route, n note) (whole bool) {
 
 func (t *table) send(to roaming.Route, n note) (whole bool) {
 	text := n.encode()
-	if len(text) > roaming.MaxNoteBytes {
+	if len(text) > roaming.MaxPayloadBytes {
 		t.sendFragments(to, text)
 		return false
 	}

@@ -77,14 +77,14 @@ func (t *table) onNote(n *note, from roaming.Route) (valid bool) {
 // onOffer gives an offer to the claim that waits for it, or else to the session. Either may be nil.
 func (t *table) onOffer(o *offer, cl *claim, s *session) {
 	for _, sub := range o.Subscriptions {
-		sub.Stamp = cmp.Or(sub.Stamp, o.Stamp) // a released broker sends none
+		sub.ConnectTime = cmp.Or(sub.ConnectTime, o.ConnectTime) // a released broker sends none
 	}
 	switch {
 	case cl != nil && len(cl.offers) < maxOffers:
 		cl.offers = append(cl.offers, o)
 		// A peer's clean start must not end a session here that the peer may not act on.
 		if s != nil || t.byClientID[cl.ClientID] == nil {
-			cl.Born = max(cl.Born, min(o.Born, cl.Stamp))
+			cl.Born = max(cl.Born, min(o.Born, cl.ConnectTime))
 		}
 	case s != nil && !s.header.left() && !o.Stays:
 		s.onLateOffer(o)
@@ -107,7 +107,7 @@ func (o *offer) valid(clientID string) bool {
 			return false
 		}
 	}
-	return o.Stamp.Valid() && o.Generation.Valid() && o.Born <= o.Stamp &&
+	return o.ConnectTime.Valid() && o.Generation.Valid() && o.Born <= o.ConnectTime &&
 		o.Lost >= 0 && o.Offline >= 0 &&
 		len(o.Sources) <= maxSources && len(o.Flights) <= maxFlights &&
 		(o.Expiry == 0 || len(o.Sources) > 0) &&

@@ -126,7 +126,7 @@ func (s *session) reviewConnect(x *claim) {
 		return
 	}
 	incomplete := x.incomplete || s.hasOwnObjection()
-	if !incomplete && h.Generation != 0 && h.Stamp.Since(h.Generation) >= s.t.cfg.FollowTimeout {
+	if !incomplete && h.Generation != 0 && h.ConnectTime.Since(h.Generation) >= s.t.cfg.FollowTimeout {
 		s.history.startGeneration()
 	}
 	if incomplete || h.Unsettled || s.arrival != nil {

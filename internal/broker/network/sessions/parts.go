@@ -13,14 +13,14 @@ import (
 const partPrefix = network.PartPrefix
 
 // livePart is the stamp of the part, or source, that gets what is published.
-const livePart roaming.Stamp = 0
+const livePart roaming.ConnectTime = 0
 
 // part is a durable subscription whose messages belong behind those of Subscription.Durable.
 type part struct {
 	Name string `json:"name"`
-	// Stamp is livePart for the part that gets what is published in place of Durable. Any other part
-	// is frozen, and was Durable during the connection with this stamp.
-	Stamp roaming.Stamp `json:"stamp,omitempty"`
+	// ConnectTime is livePart for the part that gets what is published in place of Durable. Any other
+	// part is frozen, and was Durable during the connection with this stamp.
+	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
 	// AwaitsCopy marks a live part that waits behind a neighbour's backlog; see resumeBacklogs.
 	// Releases before 0.7.0 copied that backlog straight into Durable.
 	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
@@ -31,8 +31,8 @@ type part struct {
 
 func (s *Subscription) ownsDurable() bool { return s.Durable != "" && !s.Shared }
 
-func (s *Subscription) part(stamp roaming.Stamp) (name string) {
-	if i := slices.IndexFunc(s.Parts, func(p part) bool { return p.Stamp == stamp }); i >= 0 {
+func (s *Subscription) part(stamp roaming.ConnectTime) (name string) {
+	if i := slices.IndexFunc(s.Parts, func(p part) bool { return p.ConnectTime == stamp }); i >= 0 {
 		return s.Parts[i].Name
 	}
 	return ""
@@ -48,19 +48,19 @@ func (s *session) durableSubscriptions() []*Subscription {
 	return slices.DeleteFunc(s.Subscriptions(), func(x *Subscription) bool { return !x.ownsDurable() })
 }
 
-// durablesOf returns the durable subscriptions of a subscription, by their stamps as sources.
-func (s *session) durablesOf(sub *Subscription) (all []*dest.Durable, stamps []roaming.Stamp) {
+// durablesOf returns the durable subscriptions of a subscription, by their times as sources.
+func (s *session) durablesOf(sub *Subscription) (all []*dest.Durable, times []roaming.ConnectTime) {
 	own := part{Name: sub.Durable}
 	if sub.part(livePart) != "" {
-		own.Stamp = s.header.Stamp
+		own.ConnectTime = s.header.ConnectTime
 	}
 	for _, p := range append([]part{own}, sub.Parts...) {
 		if d := s.durable(p.Name); d != nil {
 			all = append(all, d)
-			stamps = append(stamps, p.Stamp)
+			times = append(times, p.ConnectTime)
 		}
 	}
-	return all, stamps
+	return all, times
 }
 
 // freeze lets only one durable subscription of each filter get what is published, and says which of
@@ -75,9 +75,9 @@ func (s *session) freeze() {
 		spareAfter = h.LeftAt
 	}
 	for _, sub := range s.durableSubscriptions() {
-		all, stamps := s.durablesOf(sub)
+		all, times := s.durablesOf(sub)
 		for i, d := range all {
-			d.Frozen = stamps[i] != livePart || isSuperseded || isEnding
+			d.Frozen = times[i] != livePart || isSuperseded || isEnding
 			d.IsPart = d.Key.Name != sub.Durable
 			d.SetSpareAfter(spareAfter)
 			if h.left() {
@@ -91,7 +91,7 @@ func (s *session) freeze() {
 
 // makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.
 // before is the stamp of the connection for which it has had its Durable.
-func (s *session) makeRoom(old *Subscription, before roaming.Stamp) {
+func (s *session) makeRoom(old *Subscription, before roaming.ConnectTime) {
 	sub := new(*old)
 	switch d := s.durable(sub.Durable); {
 	case d == nil:
@@ -101,7 +101,7 @@ func (s *session) makeRoom(old *Subscription, before roaming.Stamp) {
 			before = livePart
 		}
 		d.Successor = nil
-		older := part{Name: s.client.setAside(sub, d), Stamp: before}
+		older := part{Name: s.client.setAside(sub, d), ConnectTime: before}
 		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, older)
 	}
 	s.addLivePart(sub, part{})

@@ -141,7 +141,7 @@ func (s *session) restore(key string, value []byte, ofClient recordReader) error
 		if json.Unmarshal(value, sub) != nil || sub.QoS > 2 {
 			return errMalformed
 		}
-		sub.Stamp = cmp.Or(sub.Stamp, s.header.Stamp) // a released broker has stored none
+		sub.ConnectTime = cmp.Or(sub.ConnectTime, s.header.ConnectTime) // older releases stored none
 		s.add(sub)
 		return nil
 	case strings.HasPrefix(key, historyKey):

@@ -59,7 +59,7 @@ func (s *session) yield(to roaming.Route) {
 	if s.conn != nil || hasSuccessor {
 		return
 	}
-	o := &offer{Stamp: h.latest()}
+	o := &offer{ConnectTime: h.latest()}
 	s.describe(o)
 	if !s.client.completeYield(o) {
 		return
@@ -85,7 +85,7 @@ func (t *table) onYield(n *note, from roaming.Route) {
 	o := n.Yield
 	o.from = from
 	s := t.byClientID[n.ClientID]
-	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.Stamp))
+	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.ConnectTime))
 	if !t.mayAdopt() || t.cfg.LastRun || isOutdated || !o.isReadableBy(from) {
 		return
 	}
@@ -94,15 +94,15 @@ func (t *table) onYield(n *note, from roaming.Route) {
 }
 
 // precedes reports whether the session knows of no connection after the one with a stamp.
-func (s *session) precedes(stamp roaming.Stamp) bool {
+func (s *session) precedes(stamp roaming.ConnectTime) bool {
 	return s.conn == nil && s.header.latest() <= stamp
 }
 
 // adoptOffline makes this broker's session the successor of latest, an offer of the claim.
 func (t *table) adoptOffline(cl *claim, latest *offer) {
-	cl.Stamp = t.network.StampAfter(latest.Stamp)
+	cl.ConnectTime = t.network.ConnectTimeAfter(latest.ConnectTime)
 	s := t.byClientID[cl.ClientID]
-	if s != nil && s.header.Stamp < latest.Born { // a clean start has ended it
+	if s != nil && s.header.ConnectTime < latest.Born { // a clean start has ended it
 		t.end(s)
 		s = nil
 	}
@@ -167,18 +167,18 @@ func (t *table) adoptListings(listings []*listing) (adopted bool) {
 	o := t.keptOffer(listings, nil)
 	switch s := t.byClientID[l.ClientID]; {
 	case t.isOccupied(l.ClientID, l.Login):
-	case !l.Left && (s == nil || s.precedes(l.Stamp)):
+	case !l.Left && (s == nil || s.precedes(l.ConnectTime)):
 		c := roaming.Claim{ClientID: l.ClientID, Login: l.Login}
 		t.adoptOffline(&claim{Claim: c, kept: []*offer{o}}, o)
 		return true
 	case s != nil && !s.header.left():
 		s.onLateKept(o)
-	case s != nil && s.header.Born > l.Stamp:
+	case s != nil && s.header.Born > l.ConnectTime:
 		t.directory.dropEnded(new(s.claim()), roaming.Route{})
-	case s != nil && !t.isMQTT() && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
+	case s != nil && !t.isMQTT() && s.header.ConnectTime > l.ConnectTime && !s.hasDefinitionOf(o):
 		t.directory.setTaken(l) // the client has replaced that subscription
 	default:
-		s = t.standIn(listings, l.Stamp+1)
+		s = t.standIn(listings, l.ConnectTime+1)
 		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
 	}
 	return false

@@ -31,7 +31,7 @@ type session struct {
 	since  time.Duration  // of the connect; monotonic
 	expiry loop.Timer
 	// announced is the session's stamp when a subscription last began, left or returned, or 0.
-	announced roaming.Stamp
+	announced roaming.ConnectTime
 
 	subscriptions map[string]*Subscription // by filter
 	history       history
@@ -86,12 +86,12 @@ type Subscription struct {
 	Reads []string `json:"reads,omitempty"`
 	// Parts are further durable subscriptions with messages for Durable, while the session moves.
 	Parts []part `json:"parts,omitempty"`
-	// Stamp is that of the latest connection that has subscribed to Filter.
-	Stamp roaming.Stamp `json:"stamp,omitempty"`
+	// ConnectTime is that of the latest connection that has subscribed to Filter.
+	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
 	// Made is when the subscription came into this broker's store; see directory.nextMade.
-	Made roaming.Stamp `json:"made,omitempty"`
+	Made roaming.ConnectTime `json:"made,omitempty"`
 	// Presumed, if not 0, is the stamp of a listing that is the only evidence of the subscription.
-	Presumed roaming.Stamp `json:"presumed,omitempty"`
+	Presumed roaming.ConnectTime `json:"presumed,omitempty"`
 	// Sites are the latest brokers on which an MQTT client has subscribed to Filter; see twins.go.
 	Sites []site `json:"sites,omitempty"`
 }
@@ -124,7 +124,7 @@ func (s *session) Subscriptions() []*Subscription {
 // It reports whether the subscription has just got a durable subscription of its own.
 func (s *session) subscribe(sub *Subscription) (isNewDurable bool) {
 	old := s.subscriptions[sub.Filter]
-	sub.Stamp = s.header.Stamp
+	sub.ConnectTime = s.header.ConnectTime
 	s.set(sub)
 	if !sub.ownsDurable() || (old != nil && old.ownsDurable()) || !s.roams() {
 		return false
@@ -142,7 +142,7 @@ func (s *session) continuedListing(sub *Subscription) *listing {
 	h := &s.header
 	l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
 	// A session that had left may have had the neighbour's messages on a third broker.
-	if l == nil || l.Left || l.Stamp < max(h.Born, s.history.ended[sub.Filter]) {
+	if l == nil || l.Left || l.ConnectTime < max(h.Born, s.history.ended[sub.Filter]) {
 		return nil
 	}
 	return l
@@ -202,7 +202,7 @@ func (s *session) Unsubscribe(filter string) {
 	if !mayBeElsewhere || s.header.Provisional || tooMany {
 		return
 	}
-	s.history.recordEnd(filter, s.header.Stamp)
+	s.history.recordEnd(filter, s.header.ConnectTime)
 	if !s.header.Unsettled {
 		s.history.unsettle()
 		s.save()

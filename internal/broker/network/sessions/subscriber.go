@@ -97,7 +97,7 @@ func (s *subscriber) correctName() {
 	d.Successor = nil
 	d.RevertName()
 	sub := new(*old)
-	sub.Parts = []part{{Name: d.Key.Name, Stamp: livePart}}
+	sub.Parts = []part{{Name: d.Key.Name, ConnectTime: livePart}}
 	s.createDurable(sub, false)
 	s.store(sub)
 	h.Sources = []source{t.liveSource()}
@@ -116,7 +116,7 @@ func (s *subscriber) correctName() {
 
 func (s *subscriber) willTopic() uint64 { return 0 }
 
-func (s *subscriber) ended() { s.t.directory.noteErased(s.header.Stamp) }
+func (s *subscriber) ended() { s.t.directory.noteErased(s.header.ConnectTime) }
 
 // judge decides what another broker's claim means for the session.
 func (s *subscriber) judge(c *roaming.Claim, from roaming.Route, answered func()) {
@@ -218,7 +218,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 		s.beginWithKept(cl.kept)
 	}
 	if replaced && len(s.subscriptions) == 0 {
-		s.history.recordEnd(jmsFilter, s.header.Stamp)
+		s.history.recordEnd(jmsFilter, s.header.ConnectTime)
 	}
 	s.takeKept(cl.kept)
 	s.save()
@@ -235,15 +235,15 @@ func (s *subscriber) chooseDefinition(wanted *Subscription, offers []*offer) (de
 	if wanted != nil {
 		return definitionOf(wanted)
 	}
-	var latest roaming.Stamp
+	var latest roaming.ConnectTime
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		definition = definitionOf(sub)
-		latest = s.header.Stamp
+		latest = s.header.ConnectTime
 	}
 	for _, o := range offers {
-		if len(o.Subscriptions) > 0 && o.Stamp > latest {
+		if len(o.Subscriptions) > 0 && o.ConnectTime > latest {
 			definition = definitionOf(o.Subscriptions[0])
-			latest = o.Stamp
+			latest = o.ConnectTime
 		}
 	}
 	return definition
@@ -269,7 +269,7 @@ func (s *subscriber) keepOnly(definition string, offers ...*offer) (removed bool
 // get the messages while both are open. The one that stays then gets the other's backlog.
 func (s *subscriber) defend(c *roaming.Claim, from roaming.Route) {
 	h := &s.header
-	isLater := c.Stamp > h.Stamp
+	isLater := c.ConnectTime > h.ConnectTime
 	hasConsumer := c.State == roaming.Connecting || c.State == roaming.Connected
 	if hasConsumer || isLater {
 		s.history.unsettle()
@@ -279,7 +279,7 @@ func (s *subscriber) defend(c *roaming.Claim, from roaming.Route) {
 	case hasConsumer:
 		s.contested = true
 	case isLater:
-		h.Stamp = s.t.network.NextStamp(c.Stamp)
+		h.ConnectTime = s.t.network.NextConnectTime(c.ConnectTime)
 		s.contested = false
 		s.save()
 		if sub := s.subscriptions[jmsFilter]; sub != nil {

@@ -149,7 +149,7 @@ type historyGap struct {
 	isGuess bool
 	// stamp is that of the latest connection which is known to have been there, or 0. Only an offer
 	// with at least this stamp ends the gap.
-	stamp roaming.Stamp
+	stamp roaming.ConnectTime
 	// followers has the brokers whose older copies have got the gap with a pull.
 	followers map[message.BrokerID]roaming.Route
 }
@@ -175,14 +175,14 @@ func (d *pullGap) at(now time.Duration) *historyGap {
 // history neither the session nor the offers of a claim have.
 func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	h, now := &s.header, s.t.rt.Mono()
-	latest := &offer{Stamp: h.Stamp, Taken: h.Taken}
-	copies, adopted := len(s.subscriptions), h.Stamp == someStamp
+	latest := &offer{ConnectTime: h.ConnectTime, Taken: h.Taken}
+	copies, adopted := len(s.subscriptions), h.ConnectTime == someStamp
 	for _, o := range cl.offers {
-		if o.Stamp > latest.Stamp {
+		if o.ConnectTime > latest.ConnectTime {
 			latest = o
 		}
 		copies += len(o.Subscriptions)
-		adopted = adopted || o.Stamp == someStamp
+		adopted = adopted || o.ConnectTime == someStamp
 	}
 	// Copies from before the setting have collected the same messages, and have no history.
 	if adopted && copies > 1 {
@@ -192,9 +192,9 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	var found *historyGap
 	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
 	isTaken := latest.Taken    // the latest known session has a successor
-	latestStamp := latest.Stamp
+	latestStamp := latest.ConnectTime
 	for _, o := range cl.kept {
-		if o.Stamp <= latest.Stamp {
+		if o.ConnectTime <= latest.ConnectTime {
 			continue
 		}
 		found = cmp.Or(found, newGap())
@@ -205,9 +205,9 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 			found.left = now
 		}
 		found.wasFed = latest.Taken
-		if o.Stamp > found.stamp {
-			found.stamp = o.Stamp
-			latestStamp = o.Stamp
+		if o.ConnectTime > found.stamp {
+			found.stamp = o.ConnectTime
+			latestStamp = o.ConnectTime
 			isTaken = o.Taken
 		}
 	}
@@ -221,11 +221,11 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 		}
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
-	hasNoTrace := latest.Stamp == 0 && len(cl.kept) == 0
+	hasNoTrace := latest.ConnectTime == 0 && len(cl.kept) == 0
 	// The late offer of an earlier connection lacks the missing history, and must not end the gap.
-	var missed roaming.Stamp
+	var missed roaming.ConnectTime
 	if hasAsked {
-		missed = s.latestOnSilentNeighbour(cl, latest.Stamp)
+		missed = s.latestUnanswered(cl, latest.ConnectTime)
 	}
 	if isTaken {
 		missed = max(missed, latestStamp+1) // the successor's stamp is at least that
@@ -233,8 +233,8 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	if missed != 0 || (cl.incomplete && hasNoTrace) {
 		return &historyGap{lost: now, left: now, stamp: missed}
 	}
-	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp) {
-		isGuess := found == nil && latest.Stamp == h.Stamp && !h.Unsettled
+	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.ConnectTime) {
+		isGuess := found == nil && latest.ConnectTime == h.ConnectTime && !h.Unsettled
 		found = cmp.Or(found, newGap())
 		found.isGuess = isGuess
 		found.lost = max(found.lost, s.t.rt.Started)
@@ -243,20 +243,20 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	return found
 }
 
-// latestOnSilentNeighbour returns the subscriber's latest connect, after a given one, to a
+// latestUnanswered returns the subscriber's latest connect, after a given one, to a
 // neighbour for which nobody has answered. Its link may have failed unnoticed. It returns 0 if
 // there is no such connect.
-func (s *subscriber) latestOnSilentNeighbour(cl *claim, after roaming.Stamp) roaming.Stamp {
-	var latest roaming.Stamp
+func (s *subscriber) latestUnanswered(cl *claim, after roaming.ConnectTime) roaming.ConnectTime {
+	var latest roaming.ConnectTime
 	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
 		hasOffered := slices.ContainsFunc(cl.offers, func(o *offer) bool {
 			return !o.isOwn() && o.from.Broker() == l.peer
 		})
 		isKept := slices.ContainsFunc(cl.kept, func(o *offer) bool {
-			return o.isOwn() && o.Stamp == l.Stamp
+			return o.isOwn() && o.ConnectTime == l.ConnectTime
 		})
-		if l.Login == cl.Login && !l.Left && l.Stamp > after && !hasOffered && !isKept {
-			latest = max(latest, l.Stamp)
+		if l.Login == cl.Login && !l.Left && l.ConnectTime > after && !hasOffered && !isKept {
+			latest = max(latest, l.ConnectTime)
 		}
 	}
 	return latest
@@ -264,7 +264,7 @@ func (s *subscriber) latestOnSilentNeighbour(cl *claim, after roaming.Stamp) roa
 
 // missesPeerSince reports whether a neighbour was lost after a connect, and has not been linked
 // since this broker started. It may have had the subscriber while this broker was down.
-func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
+func (d *directory) missesPeerSince(connect roaming.ConnectTime) bool {
 	connectedAt := d.t.network.WallTimeOf(connect)
 	for id, p := range d.peers {
 		isMissed := !p.heard && d.t.network.Directory().State(id) == network.PeerAway
@@ -280,7 +280,7 @@ func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
 func (s *subscriber) markUnclaimedCopy(cl *claim) {
 	h, d := &s.header, s.durable(s.durableKey.Name)
 	overlooks := func(o *offer) bool {
-		return o.Stamp > h.Stamp && !slices.Contains(o.Sources, s.t.liveSource())
+		return o.ConnectTime > h.ConnectTime && !slices.Contains(o.Sources, s.t.liveSource())
 	}
 	if d != nil && !h.Taken && slices.ContainsFunc(cl.offers, overlooks) {
 		d.MarkPending()
@@ -305,7 +305,7 @@ func (s *subscriber) restoreMarks() {
 		}
 		s.restored = min(s.restored, lastSent)
 	}
-	s.announced = s.header.Stamp
+	s.announced = s.header.ConnectTime
 	s.hasLostHistory = !s.header.Unsettled && !s.header.left()
 	s.forgotten = s.header.GapBefore
 	s.applyOffers()
@@ -404,17 +404,17 @@ const producerLead = 10 * time.Second
 // endGap is called when a late offer has brought a history.
 func (s *subscriber) endGap(o *offer) {
 	d := s.gap
-	if d == nil || o.Stamp < d.stamp || o.Stamp == standInStamp {
+	if d == nil || o.ConnectTime < d.stamp || o.ConnectTime == standInStamp {
 		return
 	}
 	for _, l := range s.t.directory.absentListings(s.header.ClientID, s.header.Login) {
 		// A neighbour whose link is still down may have sent this offer through other brokers.
-		hasOffered := !o.isOwn() && o.from.Broker() == l.peer && o.Stamp >= l.Stamp
+		hasOffered := !o.isOwn() && o.from.Broker() == l.peer && o.ConnectTime >= l.ConnectTime
 		if !hasOffered || o.Taken { // a session that is taken lacks its successor's history
 			return
 		}
 	}
-	if o.Stamp == d.stamp {
+	if o.ConnectTime == d.stamp {
 		// That broker may have restarted long after the subscriber had left it. The subscriber cannot
 		// have had the messages in between.
 		left := s.header.GapBefore + s.t.network.ClockLeadMs()

@@ -19,7 +19,7 @@ func (s *subscriber) awaitsCheck(c *roaming.Claim) bool {
 
 // offerForCheck sends what the check needs to know.
 func (s *subscriber) offerForCheck(to roaming.Route) {
-	s.send(to, note{Offer: &offer{Stamp: s.header.Stamp, User: s.header.User, Stays: true,
+	s.send(to, note{Offer: &offer{ConnectTime: s.header.ConnectTime, User: s.header.User, Stays: true,
 		Subscriptions: []*Subscription{s.subscriptions[jmsFilter].portable()}}})
 }
 

@@ -57,7 +57,7 @@ func (t *Subscribers) Restore(records []store.Record) {
 	stored := t.restore(records, func(*session, string, []byte) error { return errMalformed })
 	for _, s := range append(stored, t.adoptDurables()...) {
 		asSubscriber(s).restoreMarks()
-		t.directory.stored = max(t.directory.stored, s.header.Stamp)
+		t.directory.stored = max(t.directory.stored, s.header.ConnectTime)
 		s.resume()
 	}
 }
@@ -70,8 +70,8 @@ func (t *Subscribers) Claimed(c *roaming.Claim, from roaming.Route, answered fun
 	}
 }
 
-// Noted implements roaming.Sessions.
-func (t *Subscribers) Noted(text []byte, from roaming.Route) (valid bool) {
+// OnSessionMessage implements roaming.Sessions.
+func (t *Subscribers) OnSessionMessage(text []byte, from roaming.Route) (valid bool) {
 	n, valid := t.decode(text, from)
 	if n == nil {
 		return valid
@@ -173,9 +173,9 @@ func (t *Subscribers) adoptDurables() (created []*session) {
 func (t *Subscribers) adoptDurable(d *dest.Durable) *session {
 	s := t.create(sessionID(d.Key))
 	sub := subscriptionOf(d.ConsumerInfo())
-	sub.Stamp = someStamp
+	sub.ConnectTime = someStamp
 	s.header.Expiry = Never
-	s.header.Stamp = someStamp
+	s.header.ConnectTime = someStamp
 	s.header.User = d.OwnerName()
 	s.header.Login = t.loginFor(sub)
 	s.set(sub)
@@ -226,7 +226,7 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	if s != nil {
 		cl.beaten = s.header.latest()
 	}
-	cl.Stamp = t.network.NextStamp(cl.beaten)
+	cl.ConnectTime = t.network.NextConnectTime(cl.beaten)
 	t.claims[id] = cl
 	var echoed func()
 	echoed = func() {
@@ -311,7 +311,7 @@ func (t *Subscribers) Opened(d *dest.Durable, c *conn.Conn) {
 		s.applyGap()
 		s.applyOffers()
 	}
-	if sub := s.subscriptions[jmsFilter]; sub == nil || sub.Stamp != s.header.Stamp {
+	if sub := s.subscriptions[jmsFilter]; sub == nil || sub.ConnectTime != s.header.ConnectTime {
 		s.subscribe(subscriptionOf(d.ConsumerInfo()))
 	}
 	if len(s.header.Sources) > 0 { // a source that cannot be reached is skipped for a consumer

@@ -101,7 +101,7 @@ func (t *table) outlivesBrokers() bool { return t.rt.Roaming }
 func (t *table) isMQTT() bool { return t.records == mqttRecords }
 
 // liveSource returns the source that gets what is published on this broker.
-func (t *table) liveSource() source { return source{Broker: t.rt.ID, Stamp: livePart} }
+func (t *table) liveSource() source { return source{Broker: t.rt.ID, ConnectTime: livePart} }
 
 func (t *table) create(clientID string) *session {
 	s := &session{t: t, header: header{ClientID: clientID}}

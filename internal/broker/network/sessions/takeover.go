@@ -9,7 +9,7 @@ import (
 )
 
 // someStamp is the least value of lineage.Merged after a merge. A native session has no stamp.
-const someStamp roaming.Stamp = 1
+const someStamp roaming.ConnectTime = 1
 
 // takeOver makes a session that has just got its connection the successor of all others. resumed
 // says whether it existed before. It returns the offers that it has merged, oldest first, and the
@@ -20,7 +20,7 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*offer, inherited *
 	offers := s.usableOffers(x)
 	s.history.mergeEnded(offers...)
 	s.dropPresumed(offers...)
-	own := &offer{Stamp: h.Stamp, Taken: h.Taken}
+	own := &offer{ConnectTime: h.ConnectTime, Taken: h.Taken}
 	// The session's own state competes with the offers by its stamp.
 	hasBeenElsewhere := len(offers) > 0 || h.left()
 	if resumed && hasBeenElsewhere {
@@ -28,7 +28,7 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*offer, inherited *
 		offers = append(offers, own)
 	}
 	h.Login = x.Login
-	h.Stamp = x.Stamp
+	h.ConnectTime = x.ConnectTime
 	h.Born = x.Born
 	h.Native = x.Native
 	h.Pinned = x.pinned
@@ -70,8 +70,8 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*offer, inherited *
 // compareOffers orders offers by age. A stand-in comes before the session whose stamp it has.
 func compareOffers(a, b *offer) int {
 	switch {
-	case a.Stamp != b.Stamp || a.Partial == b.Partial:
-		return cmp.Compare(a.Stamp, b.Stamp)
+	case a.ConnectTime != b.ConnectTime || a.Partial == b.Partial:
+		return cmp.Compare(a.ConnectTime, b.ConnectTime)
 	case a.Partial:
 		return -1
 	}
@@ -81,7 +81,7 @@ func compareOffers(a, b *offer) int {
 // usableOffers returns the offers of sessions that still exist and that no clean start has ended.
 func (s *session) usableOffers(x *claim) (usable []*offer) {
 	for _, o := range x.offers {
-		if o.Expiry > 0 && o.Stamp >= x.Born && s.accepts(o) {
+		if o.Expiry > 0 && o.ConnectTime >= x.Born && s.accepts(o) {
 			usable = append(usable, o)
 		}
 	}
@@ -110,7 +110,7 @@ func (s *session) inherit(offers []*offer, own *offer, before *lineage) {
 	}
 	var sources []source
 	for _, o := range offers {
-		h.Merged = max(h.Merged, latest.Stamp, someStamp)
+		h.Merged = max(h.Merged, latest.ConnectTime, someStamp)
 		s.merge(o)
 		// No successor has this older copy among its sources, so its messages go first.
 		unclaimed := !o.Taken && !slices.Contains(latest.Sources, o.Sources[0])
@@ -124,14 +124,14 @@ func (s *session) inherit(offers []*offer, own *offer, before *lineage) {
 	}
 	sources = sources[:min(len(sources), maxSources)]
 	for _, sub := range s.durableSubscriptions() {
-		s.makeRoom(sub, before.Stamp)
+		s.makeRoom(sub, before.ConnectTime)
 		// A frozen part that no offer lists must be drained too.
 		for _, p := range s.subscriptions[sub.Filter].Parts {
 			isListed := slices.ContainsFunc(sources, func(x source) bool {
-				return x.Broker == live.Broker && x.Stamp == p.Stamp
+				return x.Broker == live.Broker && x.ConnectTime == p.ConnectTime
 			})
-			if p.Stamp != livePart && !isListed {
-				sources = append(sources, source{Broker: live.Broker, Stamp: p.Stamp})
+			if p.ConnectTime != livePart && !isListed {
+				sources = append(sources, source{Broker: live.Broker, ConnectTime: p.ConnectTime})
 			}
 		}
 	}
@@ -169,7 +169,7 @@ func (s *session) adopt(offered *Subscription) *Subscription {
 		sub.Durable = s.client.createDurable(sub, false)
 	}
 	if old != nil {
-		sub.Stamp = max(sub.Stamp, old.Stamp)
+		sub.ConnectTime = max(sub.ConnectTime, old.ConnectTime)
 		sub.Presumed = min(sub.Presumed, old.Presumed)
 		sub.Sites = joinSites(old.Sites, sub.Sites...)
 	}
@@ -180,7 +180,7 @@ func (s *session) adopt(offered *Subscription) *Subscription {
 // missing returns the subscriptions of an offer that the session lacks and has not ended itself.
 func (s *session) missing(o *offer) []*Subscription {
 	// The session descends from such an offer, so the client has unsubscribed whatever it lacks.
-	inherited := o.Taken && o.Stamp <= s.header.Merged
+	inherited := o.Taken && o.ConnectTime <= s.header.Merged
 	return slices.DeleteFunc(slices.Clone(o.Subscriptions), func(sub *Subscription) bool {
 		return inherited || s.subscriptions[sub.Filter] != nil
 	})
@@ -191,7 +191,7 @@ func (s *session) merge(o *offer) (added []*Subscription) {
 	for _, sub := range s.missing(o) {
 		added = append(added, s.adopt(sub))
 	}
-	s.header.Merged = max(s.header.Merged, o.Stamp, someStamp)
+	s.header.Merged = max(s.header.Merged, o.ConnectTime, someStamp)
 	s.header.Born = max(s.header.Born, o.Born)
 	s.history.merge(o.Consumed)
 	s.header.Generation = max(s.header.Generation, o.Generation)
@@ -204,8 +204,8 @@ func (s *session) merge(o *offer) (added []*Subscription) {
 // onLateOffer handles an offer that comes after the claim.
 func (s *session) onLateOffer(o *offer) {
 	switch h := &s.header; {
-	case o.Expiry == 0 || o.Stamp >= h.Stamp || !s.accepts(o):
-	case o.Stamp < h.Born: // a clean start has ended that session, which the claim tells its broker
+	case o.Expiry == 0 || o.ConnectTime >= h.ConnectTime || !s.accepts(o):
+	case o.ConnectTime < h.Born: // the claim tells its broker that a clean start has ended it
 		s.t.network.Answer(o.from, s.claim())
 	default:
 		s.client.acceptLate(o)
@@ -233,21 +233,22 @@ func (s *session) dropPresumed(offers ...*offer) {
 	if len(offers) == 0 {
 		return
 	}
-	own := &offer{Stamp: s.header.Stamp, Partial: s.header.Partial, Subscriptions: s.Subscriptions()}
+	own := &offer{ConnectTime: s.header.ConnectTime, Partial: s.header.Partial,
+		Subscriptions: s.Subscriptions()}
 	filters := map[*offer]map[string]bool{}
-	confirmed := map[string]roaming.Stamp{} // by filter: the latest copy that does not presume it
+	confirmed := map[string]roaming.ConnectTime{} // by filter: the latest copy not presuming it
 	for _, o := range append([]*offer{own}, offers...) {
 		filters[o] = map[string]bool{}
 		for _, sub := range o.Subscriptions {
 			filters[o][sub.Filter] = true
 			if sub.Presumed == 0 {
-				confirmed[sub.Filter] = max(confirmed[sub.Filter], o.Stamp)
+				confirmed[sub.Filter] = max(confirmed[sub.Filter], o.ConnectTime)
 			}
 		}
 	}
 	isRefuted := func(sub *Subscription) bool {
 		for o, has := range filters {
-			isRecent := o.Stamp >= max(sub.Presumed, confirmed[sub.Filter])
+			isRecent := o.ConnectTime >= max(sub.Presumed, confirmed[sub.Filter])
 			if sub.Presumed != 0 && isRecent && !o.Partial && !has[sub.Filter] {
 				return true
 			}

@@ -66,7 +66,7 @@ type probe struct {
 func (s *Device) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 	probed := s.probe != nil && s.probe.timer == nil
 	switch {
-	case s.conn == nil || c.Stamp <= s.header.Stamp || probed:
+	case s.conn == nil || c.ConnectTime <= s.header.ConnectTime || probed:
 		return false
 	case c.State == roaming.Connected:
 		silence := s.t.rt.Mono() - s.heard

@@ -12,7 +12,7 @@ func TestAStoredWillKeepsItsBytes(t *testing.T) {
 		`"names":["ann"],"stamp":111411200065736711,"local":true,"delayMs":5000,` +
 		`"heardAt":1700000001003,"closedAt":1700000002003}`
 	want := willRecord{Format: willFormat, ClientID: "meter", Login: "ann",
-		Groups: []string{"devices"}, Names: []string{"ann"}, Stamp: 111411200065736711, Local: true,
+		Groups: []string{"devices"}, Names: []string{"ann"}, ConnectTime: 111411200065736711, Local: true,
 		DelayMs: 5000, HeardAt: 1700000001003, ClosedAt: 1700000002003}
 	var got willRecord
 	if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {

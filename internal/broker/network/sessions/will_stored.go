@@ -47,7 +47,7 @@ type willRecord struct {
 	Groups []string `json:"groups,omitempty"`
 	Names  []string `json:"names,omitempty"`
 
-	Stamp roaming.Stamp `json:"stamp"`
+	ConnectTime roaming.ConnectTime `json:"stamp"`
 	// Local means that a connection of the same client id on another broker is not a successor.
 	Local bool `json:"local,omitempty"`
 	// DelayMs is the will delay, or the rest of the session if that is shorter.
@@ -87,15 +87,15 @@ func (s *Device) storeWill() {
 		w.key = fmt.Sprintf("%s%016x", willPrefix, t.rt.Rand())
 	}
 	r := willRecord{
-		Format:   willFormat,
-		ClientID: s.header.ClientID,
-		Login:    w.as.User,
-		Groups:   w.as.Groups,
-		Names:    w.as.Names,
-		Stamp:    s.header.Stamp,
-		Local:    !s.roams(),
-		DelayMs:  s.willDelay().Milliseconds(),
-		HeardAt:  t.rt.Wall() - (t.rt.Mono() - s.heard).Milliseconds(),
+		Format:      willFormat,
+		ClientID:    s.header.ClientID,
+		Login:       w.as.User,
+		Groups:      w.as.Groups,
+		Names:       w.as.Names,
+		ConnectTime: s.header.ConnectTime,
+		Local:       !s.roams(),
+		DelayMs:     s.willDelay().Milliseconds(),
+		HeardAt:     t.rt.Wall() - (t.rt.Mono() - s.heard).Milliseconds(),
 	}
 	if s.conn == nil {
 		r.ClosedAt = t.rt.Wall()
@@ -135,7 +135,8 @@ func (t *Devices) RestoreWills(records []store.Record, d WillDeps) {
 	if len(all) == 0 {
 		return
 	}
-	slices.SortStableFunc(all, func(a, b *restoredWill) int { return cmp.Compare(a.Stamp, b.Stamp) })
+	byConnect := func(a, b *restoredWill) int { return cmp.Compare(a.ConnectTime, b.ConnectTime) }
+	slices.SortStableFunc(all, byConnect)
 	t.wills.restored = map[string][]*restoredWill{}
 	for _, w := range all {
 		t.wills.restored[w.ClientID] = append(t.wills.restored[w.ClientID], w)
@@ -184,7 +185,7 @@ func (t *Devices) askForSuccessor(w *restoredWill) {
 }
 
 func (w *restoredWill) claim() roaming.Claim {
-	return roaming.Claim{ClientID: w.ClientID, Login: w.Login, Stamp: w.Stamp,
+	return roaming.Claim{ClientID: w.ClientID, Login: w.Login, ConnectTime: w.ConnectTime,
 		Will: roaming.WillTopic(w.message)}
 }
 

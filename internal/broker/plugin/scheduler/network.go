@@ -61,7 +61,7 @@ func (s *Scheduler) passOn(r *request, done func(error)) {
 	text, _ := json.Marshal(passed) // strings and numbers cannot fail
 	network, as := s.host.Network, r.by.Principal()
 	switch {
-	case len(text) > roaming.MaxNoteBytes:
+	case len(text) > roaming.MaxPayloadBytes:
 		done(formatError("the %s request is too long for other brokers", r.action))
 	case r.action == browse:
 		// A broker drops the answers unless it knows the way to their consumer.

@@ -9,18 +9,19 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A notice is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
+// A broadcast is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
 // each link it follows the advisories that were published before it. Its echo therefore says that
 // the brokers which can be reached know this broker's consumers. It may also carry a request.
 
-// notice is the JSON of a notice. Each link confirms its own copy, by the ID of the command.
-type notice struct {
+// broadcast is the JSON form. Each link confirms its own copy, by the ID of the command.
+type broadcast struct {
 	Key     uint64          `json:"key"` // the same in all copies
 	Request json.RawMessage `json:"request,omitempty"`
 	Users   []user          `json:"users,omitempty"` // see Request.Users
 
-	// Late replaces Request in a notice that has waited for an absent broker. It has its own key
-	// because 0.5.0 knows no Time, and would remove newer jobs too.
+	// Late replaces Request in a broadcast that has waited for an absent broker. It has its own JSON
+	// key because 0.5.0 ignores Time, and would also remove the jobs that were scheduled after the
+	// request.
 	Late json.RawMessage `json:"late,omitempty"`
 	// Time is when the request was made, and Clock the sender's present time, in ms since 1970.
 	Time  int64 `json:"time,omitempty"`
@@ -28,7 +29,7 @@ type notice struct {
 	// Lead is how far the network clock is ahead of Clock, in ms. Releases before 0.7.0 send none.
 	Lead *int64 `json:"lead,omitempty"`
 
-	// IsProbe means that the notice goes only along command.To. Releases before 0.7.0 flood it.
+	// IsProbe means that the broadcast goes only along command.To. Releases before 0.7.0 flood it.
 	IsProbe bool `json:"probe,omitempty"`
 
 	// Fetch is the destination of a consumer for which a message is wanted; see fetch.go.
@@ -36,38 +37,37 @@ type notice struct {
 	isAimed bool   // it is this broker's fetch, and goes only to some neighbours
 }
 
-// text returns the request, whether it is late or not, or nil.
-func (n *notice) text() json.RawMessage {
-	if n.Late != nil {
-		return n.Late
+func (b *broadcast) text() json.RawMessage {
+	if b.Late != nil {
+		return b.Late
 	}
-	return n.Request
+	return b.Request
 }
 
-// setClock says on which clock a notice's Time is.
-func (w *Network) setClock(n *notice) {
-	n.Clock = w.rt.Wall()
-	n.Lead = new(w.channels.Clock.LeadMs())
+// setClock adds this broker's clocks to a broadcast, so that the receiver can convert its Time.
+func (w *Network) setClock(b *broadcast) {
+	b.Clock = w.rt.Wall()
+	b.Lead = new(w.channels.Clock.LeadMs())
 }
 
-// convertTime converts the Time of a neighbour's notice to this broker's wall clock, by which its
-// jobs are dated.
-func (w *Network) convertTime(from *neighbour, n *notice) {
-	if n.Time == 0 {
+// convertTime converts the Time of a neighbour's broadcast to this broker's wall clock, by which
+// its jobs are dated.
+func (w *Network) convertTime(from *neighbour, b *broadcast) {
+	if b.Time == 0 {
 		return
 	}
-	if clock := w.channels.Clock; n.Lead != nil && from.Trusted {
-		// On a new link, the notice may be the first news of the sender's clock.
-		clock.Follow(time.UnixMilli(n.Clock + *n.Lead).UnixMicro())
-		n.Time += *n.Lead - clock.LeadMs()
+	if clock := w.channels.Clock; b.Lead != nil && from.Trusted {
+		// On a new link, the broadcast may be the first news of the sender's clock.
+		clock.Follow(time.UnixMilli(b.Clock + *b.Lead).UnixMicro())
+		b.Time += *b.Lead - clock.LeadMs()
 	} else {
 		// The time never becomes later, because a clock that is ahead cannot be told from a slow link.
-		n.Time -= max(0, n.Clock-w.rt.Wall())
+		b.Time -= max(0, b.Clock-w.rt.Wall())
 	}
-	w.setClock(n)
+	w.setClock(b)
 }
 
-// user is the part of a message.Principal on which rights depend.
+// user is the part of a message.Principal on which permissions depend.
 type user struct {
 	User   string   `json:"user"`
 	Groups []string `json:"groups,omitempty"`
@@ -99,43 +99,42 @@ type Advisories interface {
 	SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bool)
 }
 
-// notices is the state of a Network for notices.
-type notices struct {
+type broadcasts struct {
 	advisories Advisories
 	handle     RequestHandler // may be nil
 	serveFetch FetchHandler   // may be nil
-	waiting    []func(bool)   // for the echo of the next notice
+	waiting    []func(bool)   // for the echo of the next broadcast
 }
 
-// spokeNotice is the latest notice without a request that has been sent to a spoke.
-type spokeNotice struct {
+// spokeBroadcast is the latest broadcast without a request that has been sent to a spoke.
+type spokeBroadcast struct {
 	advisories uint64 // how many it follows
 	confirmed  bool
 	waiting    []func(incomplete bool)
 }
 
 // SetAdvisories connects the publisher. It must be called before a link opens.
-func (w *Network) SetAdvisories(a Advisories) { w.notices.advisories = a }
+func (w *Network) SetAdvisories(a Advisories) { w.broadcasts.advisories = a }
 
 // HandleRequests sets the receiver of other brokers' calls of Spread.
-func (w *Network) HandleRequests(h RequestHandler) { w.notices.handle = h }
+func (w *Network) HandleRequests(h RequestHandler) { w.broadcasts.handle = h }
 
 // WhenKnown calls done when the other brokers know the consumers that this broker has now, or when
 // one of them is silent, which makes the echo incomplete. The calls of one loop iteration share a
-// notice.
+// broadcast.
 func (w *Network) WhenKnown(done func(incomplete bool)) {
 	if len(w.links) == 0 {
 		done(false)
 		return
 	}
-	w.notices.waiting = append(w.notices.waiting, done)
-	if len(w.notices.waiting) > 1 {
+	w.broadcasts.waiting = append(w.broadcasts.waiting, done)
+	if len(w.broadcasts.waiting) > 1 {
 		return
 	}
 	w.rt.Soon(func() {
-		waiting := w.notices.waiting
-		w.notices.waiting = nil
-		w.passNotice(w.newNotice(), nil, func(incomplete bool) {
+		waiting := w.broadcasts.waiting
+		w.broadcasts.waiting = nil
+		w.passBroadcast(w.newBroadcast(), nil, func(incomplete bool) {
 			for _, done := range waiting {
 				done(incomplete)
 			}
@@ -149,26 +148,26 @@ func (w *Network) WhenKnown(done func(incomplete bool)) {
 // a linked broker has failed, or has not answered in time.
 func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
 	done func(incomplete bool)) {
-	x := w.newNotice()
-	x.Notice.Request = request
+	x := w.newBroadcast()
+	x.Broadcast.Request = request
 	if madeAt != 0 {
-		x.Notice.Time = madeAt
-		w.setClock(x.Notice)
+		x.Broadcast.Time = madeAt
+		w.setClock(x.Broadcast)
 	}
 	if as != nil {
-		x.Notice.Users = []user{userOf(as)}
+		x.Broadcast.Users = []user{userOf(as)}
 	}
 	confirm, unanswered := collect(done)
 	*unanswered++
 	w.keepForAbsent(x, confirm)
-	w.passNotice(x, nil, confirm)
+	w.passBroadcast(x, nil, confirm)
 }
 
 // Probe makes a round trip along a route, behind the messages on its links. It calls done with
 // true if the route is broken or silent, and may call it before it returns.
 func (w *Network) Probe(to Route, done func(incomplete bool)) {
-	x := w.newNotice()
-	x.Notice.IsProbe = true
+	x := w.newBroadcast()
+	x.Broadcast.IsProbe = true
 	w.probeAlong(*x, to.Path, done)
 }
 
@@ -180,7 +179,7 @@ func (w *Network) probeAlong(x command, path []message.BrokerID, done func(incom
 	switch n := w.linkTo(path[0]); {
 	case n == nil || !n.mayCross(&x):
 		done(true)
-	case n.Level < network.RoamingLevel: // it knows no notices, so the round trip ends here
+	case n.Level < network.RoamingLevel: // it knows no broadcasts, so the round trip ends here
 		done(false)
 	default:
 		x.ID = w.newID()
@@ -190,42 +189,42 @@ func (w *Network) probeAlong(x command, path []message.BrokerID, done func(incom
 	}
 }
 
-func (w *Network) newNotice() *command {
-	return &command{Notice: &notice{Key: w.newID()}, Echo: true, Hops: maxHops}
+func (w *Network) newBroadcast() *command {
+	return &command{Broadcast: &broadcast{Key: w.newID()}, Echo: true, Hops: maxHops}
 }
 
-// passNotice sends a notice over each link that it may cross, except to the peers that are left
-// out. It calls done when all have confirmed the notice.
-func (w *Network) passNotice(x *command, leftOut []message.BrokerID, done func(incomplete bool)) {
-	x, to := w.address(x, w.noticeAudience(x), leftOut)
+// passBroadcast sends a broadcast over each link that it may cross, except to the peers that are
+// left out. It then calls done with whether the echo is incomplete.
+func (w *Network) passBroadcast(x *command, leftOut []message.BrokerID, done func(bool)) {
+	x, to := w.address(x, w.broadcastAudience(x), leftOut)
 	d := newDetour(x, to)
-	w.sendNotices(x, to, d, func(incomplete bool) {
+	w.sendBroadcasts(x, to, d, func(incomplete bool) {
 		if !d.isNeeded() {
 			done(incomplete)
 			return
 		}
 		// The other neighbours now advertise the routes that the lost peers have had from this broker.
 		// The repeat follows those advisories.
-		again, to := w.address(x, w.noticeAudience(x), d.lost)
+		again, to := w.address(x, w.broadcastAudience(x), d.lost)
 		again.IsCovered = false
 		again.Repeats = w.newID()
-		w.sendNotices(again, to, nil, func(bool) { done(true) })
+		w.sendBroadcasts(again, to, nil, func(bool) { done(true) })
 	})
 }
 
-func (w *Network) noticeAudience(x *command) []*neighbour {
+func (w *Network) broadcastAudience(x *command) []*neighbour {
 	return slices.DeleteFunc(slices.Clone(w.links), func(n *neighbour) bool {
-		// Without a request, a notice goes only the way of the advisories.
-		return n.Level < network.RoamingLevel || (x.Notice.text() == nil && !n.Receives)
+		// A broadcast without a request crosses only the links that carry this broker's advisories.
+		return n.Level < network.RoamingLevel || (x.Broadcast.text() == nil && !n.Receives)
 	})
 }
 
-func (w *Network) sendNotices(x *command, to []*neighbour, d *detour, done func(incomplete bool)) {
+func (w *Network) sendBroadcasts(x *command, to []*neighbour, d *detour, done func(bool)) {
 	confirm, unanswered := collect(done)
 	for _, n := range to {
 		*unanswered++
-		if x.Notice.text() != nil || w.mustReachSpokes(x.Notice) {
-			w.sendNotice(n, *x, d, confirm)
+		if x.Broadcast.text() != nil || w.mustReachSpokes(x.Broadcast) {
+			w.sendBroadcast(n, *x, d, confirm)
 		} else {
 			w.followAdvisories(n, x, d, confirm)
 		}
@@ -233,7 +232,8 @@ func (w *Network) sendNotices(x *command, to []*neighbour, d *detour, done func(
 	confirm(false)
 }
 
-// collect returns a function that calls done at its last call. calls counts those to come, from 1.
+// collect returns confirm, which calls done when it has been called *calls times. *calls starts at
+// 1, and the caller increments it for each further confirmation that it expects.
 func collect(done func(incomplete bool)) (confirm func(incomplete bool), calls *int) {
 	calls = new(1)
 	anyIncomplete := false
@@ -246,18 +246,17 @@ func collect(done func(incomplete bool)) (confirm func(incomplete bool), calls *
 	}, calls
 }
 
-// followAdvisories is sendNotice, but spares a spoke a notice that follows no new advisory. A hub
-// would otherwise send one to every spoke for each subscription on any of them.
-func (w *Network) followAdvisories(n *neighbour, x *command, d *detour,
-	done func(incomplete bool)) {
-	count, isSpoke := w.notices.advisories.SentToSpoke(n.Peer)
-	switch last := n.lastNotice; {
+// followAdvisories is sendBroadcast, but spares a spoke a broadcast that follows no new advisory. A
+// hub would otherwise send one to every spoke for each subscription on any of them.
+func (w *Network) followAdvisories(n *neighbour, x *command, d *detour, done func(bool)) {
+	count, isSpoke := w.broadcasts.advisories.SentToSpoke(n.Peer)
+	switch last := n.lastBroadcast; {
 	case !isSpoke:
-		w.sendNotice(n, *x, d, done)
+		w.sendBroadcast(n, *x, d, done)
 	case last == nil || last.advisories != count:
-		next := &spokeNotice{advisories: count, waiting: []func(bool){done}}
-		n.lastNotice = next
-		w.sendNotice(n, *x, d, func(incomplete bool) {
+		next := &spokeBroadcast{advisories: count, waiting: []func(bool){done}}
+		n.lastBroadcast = next
+		w.sendBroadcast(n, *x, d, func(incomplete bool) {
 			next.confirmed = true // a spoke that is silent delays no further subscription for them
 			for _, done := range next.waiting {
 				done(incomplete)
@@ -271,15 +270,16 @@ func (w *Network) followAdvisories(n *neighbour, x *command, d *detour,
 	}
 }
 
-func (w *Network) sendNotice(n *neighbour, x command, d *detour, done func(incomplete bool)) {
+func (w *Network) sendBroadcast(n *neighbour, x command, d *detour, done func(incomplete bool)) {
 	x.ID = w.newID()
 	w.await(&x, []*neighbour{n}, d, done)
-	w.notices.advisories.WhenAdvertised(n.Peer, func() { n.send(&x) })
+	w.broadcasts.advisories.WhenAdvertised(n.Peer, func() { n.send(&x) })
 }
 
-// onNotice handles a neighbour's notice, and confirms it when the brokers behind this one have.
-func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
-	if x.ID == 0 || !x.Echo || len(x.Notice.Users) > maxHops {
+// onBroadcast handles a neighbour's broadcast, and confirms it when the brokers behind this one
+// have.
+func (w *Network) onBroadcast(from *neighbour, x *command) (valid bool) {
+	if x.ID == 0 || !x.Echo || len(x.Broadcast.Users) > maxHops {
 		return false
 	}
 	confirm, unanswered := collect(func(incomplete bool) {
@@ -288,49 +288,50 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		}
 	})
 	defer confirm(false)
-	if x.Notice.IsProbe {
+	if x.Broadcast.IsProbe {
 		*unanswered++
 		w.probeAlong(*x, x.To, confirm)
 		return true
 	}
-	isFirst, isBest := w.rankNotice(from, x)
-	if x.Notice.text() != nil {
+	isFirst, isBest := w.rankBroadcast(from, x)
+	if x.Broadcast.text() != nil {
 		if !w.rt.Roaming { // this broker's clients and jobs are its own
 			return true
 		}
 		if as := from.Rights.Principal(); as != nil {
-			x.Notice.Users = append(x.Notice.Users, userOf(as))
+			x.Broadcast.Users = append(x.Broadcast.Users, userOf(as))
 		}
-		w.convertTime(from, x.Notice)
+		w.convertTime(from, x.Broadcast)
 		*unanswered++
 		w.keepForAbsent(x, confirm)
-		if isFirst && w.notices.handle != nil {
+		if isFirst && w.broadcasts.handle != nil {
 			*unanswered++
-			w.notices.handle(x.Notice.request(), confirm)
+			w.broadcasts.handle(x.Broadcast.request(), confirm)
 		}
 	}
 	if isBest {
 		*unanswered++
 		leftOut := w.leftOut(from, x, nil)
 		passed := w.afterFetch(from, x, confirm)
-		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, leftOut, passed) })
+		from.afterDemand(x.route().Broker(), func() { w.passBroadcast(x, leftOut, passed) })
 	}
 	return true
 }
 
-func (n *notice) request() Request {
-	r := Request{Text: n.text(), IsLate: n.Late != nil, MadeAt: n.Time}
-	for _, u := range n.Users {
+func (b *broadcast) request() Request {
+	r := Request{Text: b.text(), IsLate: b.Late != nil, MadeAt: b.Time}
+	for _, u := range b.Users {
 		r.Users = append(r.Users, message.Principal{User: u.User, Groups: u.Groups, Names: u.Names})
 	}
 	return r
 }
 
-// rankNotice reports whether a copy of a notice is the first, and whether it may follow advisories
-// that no earlier copy did. Routes take the shortest path, which need not be the fastest. So a copy
-// counts if none has come by a shorter path, and none by an equal one over the same link.
-func (w *Network) rankNotice(from *neighbour, x *command) (isFirst, isBest bool) {
-	key := x.Notice.Key ^ x.Repeats // a repeat follows later advisories, so it is ranked anew
+// rankBroadcast reports whether a copy of a broadcast is the first to arrive, and whether it must
+// be passed on (isBest) because it may follow advisories that no earlier copy did. Routes take the
+// shortest path, which need not be the fastest. So a copy is passed on unless another has come by a
+// shorter path, or by an equally long one over the same link.
+func (w *Network) rankBroadcast(from *neighbour, x *command) (isFirst, isBest bool) {
+	key := x.Broadcast.Key ^ x.Repeats // a repeat follows later advisories, so it is ranked anew
 	length := len(x.Path)
 	keyOnLink := key ^ hashOf(string(from.Peer)) ^ uint64(slices.Index(w.byPeer[from.Peer], from))
 	shortest, seen := w.seen.get(key)
@@ -341,8 +342,8 @@ func (w *Network) rankNotice(from *neighbour, x *command) (isFirst, isBest bool)
 	w.seen.put(key, length)
 	w.seen.put(keyOnLink, length)
 	if x.Repeats != 0 {
-		if _, seen = w.seen.get(x.Notice.Key); !seen {
-			w.seen.put(x.Notice.Key, length)
+		if _, seen = w.seen.get(x.Broadcast.Key); !seen {
+			w.seen.put(x.Broadcast.Key, length)
 		}
 	}
 	return !seen, true
