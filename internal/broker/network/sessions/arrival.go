@@ -17,9 +17,9 @@ const (
 	// overlap is how long new messages reach the client through its old broker. By then the
 	// publishers' brokers are expected to know the new subscriptions.
 	overlap = 3 * time.Second
-	// A source that reports no progress is probed after each probePause. Later messages overtake it
-	// after idleProbes in a row that have each returned within quickProbe. A slower probe has waited
-	// behind messages, and the source's next report may be waiting there too.
+	// A source that reports no progress gets a roaming.Network.Probe after each probePause. Later
+	// messages overtake it after idleProbes in a row that have each returned within quickProbe. A
+	// slower probe has waited behind messages, and the source's next report may be waiting there too.
 	probePause = time.Second
 	idleProbes = 3
 	quickProbe = 250 * time.Millisecond
@@ -33,7 +33,7 @@ const (
 type arrival struct {
 	s       *session
 	since   time.Duration
-	holders map[message.BrokerID]roaming.Route // the brokers that have made offers
+	holders map[message.BrokerID]roaming.Route // the brokers that have sent session states
 	end     loop.Timer                         // forgets what the successors have had
 
 	keptFirst bool // kept messages belong before the live part; see placeKept
@@ -48,7 +48,6 @@ type arrival struct {
 	draining   []*dest.Durable // if it is on this broker
 }
 
-// arrive returns the session's arrival, and begins one if there is none.
 func (s *session) arrive() *arrival {
 	if s.arrival == nil {
 		s.arrival = &arrival{s: s, since: s.t.rt.Mono(), holders: map[message.BrokerID]roaming.Route{}}
@@ -56,45 +55,45 @@ func (s *session) arrive() *arrival {
 	return s.arrival
 }
 
-// resumeArrival answers offers, and goes on with the sources.
-func (s *session) resumeArrival(offers []*offer) {
-	offers = slices.DeleteFunc(slices.Clone(offers), (*offer).isOwn)
-	if s.arrival == nil && len(offers) == 0 {
+// resumeArrival answers each session state with a pull, and continues with the session's sources.
+func (s *session) resumeArrival(states []*sessionState) {
+	states = slices.DeleteFunc(slices.Clone(states), (*sessionState).isOwn)
+	if s.arrival == nil && len(states) == 0 {
 		return
 	}
 	a := s.arrive()
 	a.successors()
-	for _, o := range offers {
-		a.holders[o.from.Broker()] = o.from
+	for _, st := range states {
+		a.holders[st.from.Broker()] = st.from
 	}
 	s.t.rt.Soon(func() { // after the caller has stored the session
 		s.WhenStored(func() {
 			if s.arrival != a { // the session has left or ended during the write
 				return
 			}
-			for _, o := range offers {
-				a.answer(o)
+			for _, st := range states {
+				a.answer(st)
 			}
 			a.advance()
 		})
 	})
 }
 
-// answer sends the pull for an offer, unless it is that of the first source, which advance pulls.
-func (a *arrival) answer(o *offer) {
+// answer sends the pull for a session state. The pull for the first source is left to advance.
+func (a *arrival) answer(st *sessionState) {
 	sources := a.s.header.Sources
 	switch {
 	case len(sources) == 0:
-		a.pull(o.from, &pull{All: true})
-	case sources[0].Broker != o.from.Broker():
-		a.pull(o.from, &pull{}) // it is not that broker's turn yet
-	case a.active: // the new offer means that the handover may have stopped
+		a.pull(st.from, &pull{All: true})
+	case sources[0].Broker != st.from.Broker():
+		a.pull(st.from, &pull{}) // it is not that broker's turn yet
+	case a.active: // the new session state means that the handover may have stopped
 		a.stopSource()
 	}
 }
 
-// successors makes the session's durable subscriptions take messages that are handed over, and
-// returns the value of pull.To.
+// successors prepares the session's durable subscriptions for messages that are handed over, and
+// returns their addresses for pull.To.
 func (a *arrival) successors() map[string]successor {
 	s := a.s
 	all := map[string]successor{}
@@ -116,8 +115,8 @@ func (a *arrival) successors() map[string]successor {
 	return all
 }
 
-// finish frees the memory of the successors. A broker that still forwards is refused, and makes
-// a new offer.
+// finish frees the memory with which the durable subscriptions detect duplicate handovers. A broker
+// that still hands messages over is then refused, and sends its session state again.
 func (a *arrival) finish() {
 	s := a.s
 	if len(s.header.Sources) > 0 {
@@ -138,15 +137,15 @@ func (a *arrival) pull(from roaming.Route, p *pull) {
 	s.client.completePull(p, from)
 	p.Ended = map[string]roaming.ConnectTime{}
 	for filter := range p.To {
-		if stamp := s.history.ended[filter]; stamp != 0 {
-			p.Ended[filter] = stamp
+		if at := s.history.ended[filter]; at != 0 {
+			p.Ended[filter] = at
 		}
 	}
-	s.send(from, note{Pull: p})
+	s.send(from, sessionMessage{Pull: p})
 }
 
-// advance starts on the first source. One that cannot be reached is skipped if the client is
-// waiting.
+// advance starts to take the messages of the first source. A source that cannot be reached is
+// skipped if the client is connected.
 func (a *arrival) advance() {
 	s := a.s
 	h := &s.header
@@ -158,13 +157,13 @@ func (a *arrival) advance() {
 	isKeptElsewhere := next.Kept && next.Broker != s.t.rt.ID
 	switch {
 	case a.isUnknown && (isKeptElsewhere || next == s.t.liveSource()):
-		// Until they know the subscription, other brokers keep messages that the live part does not get.
+		// Wait. Until other brokers know the subscription, they keep messages that the live part misses.
 	case next.Broker == s.t.rt.ID:
 		a.drain(next.ConnectTime)
 	case reached:
 		a.active = true
 		a.number = s.t.rt.Rand()
-		// A frozen source gets nothing more. A live one needs a last pull after the overlap.
+		// A frozen source gets no new messages. A live source needs a last pull after the overlap.
 		a.final = next.ConnectTime != livePart || s.t.rt.Mono() >= a.since+overlap
 		a.pull(from, &pull{Only: &next, Number: a.number})
 		a.awaitProgress()
@@ -180,7 +179,7 @@ func (a *arrival) awaitProgress() {
 	a.probeSource(idleProbes)
 }
 
-// probeSource waits for a number of further quick probes.
+// probeSource probes the route to the first source, and skips that source after left quick probes.
 func (a *arrival) probeSource(left int) {
 	s := a.s
 	rt := s.t.rt
@@ -207,7 +206,7 @@ func (a *arrival) probeSource(left int) {
 	})
 }
 
-// skipSource takes the first source for unreachable.
+// skipSource treats the first source as unreachable, and goes on to the next.
 func (a *arrival) skipSource() {
 	delete(a.holders, a.s.header.Sources[0].Broker)
 	a.stopSource()
@@ -248,7 +247,7 @@ func (a *arrival) nextSource() {
 	s.save()
 	a.advance()
 	if len(h.Sources) == 0 && s.arrival == a {
-		// The order is complete. Whatever the earlier brokers still get may come as it arrives.
+		// All sources are done. The order no longer matters for what the earlier brokers still receive.
 		for _, id := range slices.Sorted(maps.Keys(a.holders)) {
 			a.pull(a.holders[id], &pull{All: true})
 		}
@@ -257,31 +256,32 @@ func (a *arrival) nextSource() {
 	}
 }
 
-// drain moves the session's parts with a stamp into its durable subscriptions, and deletes each as
-// soon as it is empty. It polls too, because a part also empties when its messages expire.
-func (a *arrival) drain(stamp roaming.ConnectTime) {
+// drain moves the session's parts with a given connect time into its durable subscriptions, and
+// deletes each as soon as it is empty. It polls too, because a part also empties when its messages
+// expire.
+func (a *arrival) drain(at roaming.ConnectTime) {
 	s := a.s
 	a.stopSource()
 	a.successors()
 	a.active = true
 	again := func(after time.Duration) {
 		loop.Stop(&a.timer)
-		a.timer = s.t.rt.After(after, func() { a.drain(stamp) })
+		a.timer = s.t.rt.After(after, func() { a.drain(at) })
 	}
 	copying := false
 	for _, sub := range s.durableSubscriptions() {
-		name := sub.part(stamp)
+		name := sub.part(at)
 		switch from, to := s.durable(name), s.durable(sub.Durable); {
 		case name == "": // this filter has no such part
 		case from != nil && from.Copying && from.Size() == 0:
 			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)
-			copying = copying || s.subscriptions[sub.Filter].part(stamp) != "" // it was copied again
+			copying = copying || s.subscriptions[sub.Filter].part(at) != "" // it was copied again
 		default:
 			a.draining = append(a.draining, from)
 			s.t.handovers.HandOverLocally(from, to, func() {
-				if stamp == livePart { // switch at once, or the part would fill again
+				if at == livePart { // switch at once, or the part would fill again
 					from.Frozen = true
 					to.Frozen = false
 				}

@@ -24,30 +24,32 @@ type lineage struct {
 	Born        roaming.ConnectTime `json:"born,omitempty"`  // as in roaming.Claim
 	// Native is as in roaming.Claim. A session without a ConnectTime is native too.
 	Native bool `json:"native,omitempty"`
-	// Pinned means that the connector has allowLinkStealing=false, or the client has no id of its own.
+	// Pinned means that the session never moves, because the connector has allowLinkStealing=false or
+	// the client has no id of its own.
 	Pinned     bool  `json:"pinned,omitempty"`
 	ApartUntil int64 `json:"apartUntil,omitempty"` // ms since the epoch; see apartTime
 
-	// Merged is the highest stamp of a session whose subscriptions this one has taken.
+	// Merged is the highest connect time of a session whose subscriptions this one has taken.
 	Merged roaming.ConnectTime `json:"merged,omitempty"`
 	// Sources hold the messages that have not arrived yet, in their order.
 	Sources []source `json:"sources,omitempty"`
 
-	// Follows, if not 0, is the stamp of the latest connection elsewhere: the session has left.
+	// Follows, if not 0, is the connect time of the latest connection elsewhere: the session has left.
 	Follows roaming.ConnectTime `json:"follows,omitempty"`
-	// LeftAt is when the session left, in ms since the epoch. Later messages are spare copies.
+	// LeftAt is when the session left, in ms since the epoch. The successor gets later messages too.
 	LeftAt int64 `json:"leftAt,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`
 
-	// Adopted means that ConnectTime is not that of a connection: an MQTT session has come without its
-	// client. Partial means that it was rebuilt from listings; see kept_device.go.
+	// Adopted means that an MQTT session has moved here without its client, so ConnectTime is not that
+	// of a connection. Partial means that the session was rebuilt from listings; see kept_device.go.
 	Adopted bool `json:"adopted,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
 	// Unsettled means that another broker may have an older copy of the session; see history.go.
 	Unsettled bool `json:"unsettled,omitempty"`
-	// Generation is the stamp of the connection with which the younger half of the history began.
+	// Generation is the connect time at which the newer half of the history began; see
+	// startGeneration.
 	Generation roaming.ConnectTime `json:"generation,omitempty"`
 	// Created is when the session began on this broker, in ms since the epoch; 0 if that is unknown.
 	Created int64 `json:"created,omitempty"`
@@ -58,20 +60,20 @@ func (l *lineage) latest() roaming.ConnectTime { return max(l.ConnectTime, l.Fol
 
 func (l *lineage) native() bool { return !l.left() && (l.Native || l.ConnectTime == 0) }
 
-// claim is a connect between Devices.Claim and Devices.Open, or during
-// Subscribers.Fetch.
+// claim is this broker's claim for a connect in progress, with the answers so far. It lasts from
+// Devices.Claim to Devices.Open, or during Subscribers.Fetch.
 type claim struct {
 	roaming.Claim
 	conn       *conn.Conn
 	pinned     bool
-	offers     []*offer
-	beaten     roaming.ConnectTime // the highest stamp of an earlier connection
+	states     []*sessionState
+	beaten     roaming.ConnectTime // the highest connect time of an earlier connection
 	lost       bool                // a later connect is under way on another broker
 	incomplete bool                // as in roaming.Network.Flood
 
-	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
-	kept      []*offer      // see kept.go
-	contested bool          // another broker has said that the session is connected there
+	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil
+	kept      []*sessionState // see kept.go
+	contested bool            // another broker has said that the session is connected there
 }
 
 // ask floods a claim. If it returns true, it calls ready when the other brokers have answered.
@@ -81,8 +83,8 @@ func (t *table) ask(x *claim, ready func()) (waits bool) {
 	var echoed func(incomplete bool)
 	echoed = func(incomplete bool) {
 		x.incomplete = x.incomplete || incomplete
-		// An earlier connection has a higher stamp, so its broker's clock is ahead (invariant 1). A
-		// connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
+		// An earlier connection has a higher connect time, so its broker's clock is ahead (invariant 1).
+		// A connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
 		if x.beaten >= x.ConnectTime && !x.lost && t.claims[x.ClientID] == x {
 			x.ConnectTime = t.network.NextConnectTime(x.beaten)
 			if isCleanStart {
@@ -92,7 +94,7 @@ func (t *table) ask(x *claim, ready func()) (waits bool) {
 			if attempts <= maxAttempts && t.network.Flood(x.Claim, echoed) {
 				return
 			}
-			t.network.Flood(x.Claim, nil) // the offers will come late; see acceptLate
+			t.network.Flood(x.Claim, nil) // the session states will come late; see acceptLate
 		}
 		ready()
 	}
@@ -176,10 +178,11 @@ func (s *session) isReadable(sub *Subscription, from roaming.Route) bool {
 	return !slices.ContainsFunc(topics, func(topic string) bool { return !from.MayRead(topic) })
 }
 
-// noteClaim applies another broker's claim to all but the session itself.
+// noteClaim applies another broker's claim to this broker's own claim and to the directory.
 func (t *table) noteClaim(c *roaming.Claim, from roaming.Route) {
 	if x := t.claims[c.ClientID]; x != nil && x.Login == c.Login {
-		// A connect is under way here. It must outbid all that came before it, but not a rival connect.
+		// A connect is under way here. Its connect time must exceed those of earlier connections, but not
+		// that of a simultaneous connect.
 		if c.State != roaming.Connecting {
 			x.beaten = max(x.beaten, c.ConnectTime)
 			x.contested = x.contested || c.State == roaming.Connected
@@ -188,7 +191,7 @@ func (t *table) noteClaim(c *roaming.Claim, from roaming.Route) {
 		}
 	}
 	t.directory.noteClaim(c, from)
-	t.offerKept(c, from)
+	t.sendKept(c, from)
 }
 
 // claimedSession returns the session that must answer another broker's claim. If it returns nil, it
@@ -202,31 +205,31 @@ func (t *table) claimedSession(c *roaming.Claim, from roaming.Route, answered fu
 		answered()
 		return nil
 	}
-	// An earlier broker of this session is about to stop catching its late messages.
+	// An earlier broker of this session is about to end its copy, which catches late messages.
 	if c.Ending != nil && c.ConnectTime >= s.header.Born {
 		s.continueFrom(c.Ending.Topics)
 	}
 	return s
 }
 
-// yieldsTo reports whether a claim is that of the session's successor. A successor that is known
-// already counts too, because it repeats its claim to get a new offer.
+// yieldsTo reports whether a claim is that of the session's successor. The known successor counts
+// too, because it repeats its claim to get the session state again.
 func (l *lineage) yieldsTo(c *roaming.Claim) bool {
 	return c.State != roaming.Left && c.ConnectTime > l.ConnectTime && c.ConnectTime >= l.Follows
 }
 
-// mustAnswer reports whether the sender of a claim that does not get the session must hear of it.
+// mustAnswer reports whether a claim that does not get the session is answered with this broker's.
 func (l *lineage) mustAnswer(c *roaming.Claim) bool {
 	if c.State == roaming.Connecting {
-		return true // it needs the stamp that it has to outbid
+		return true // it needs the connect time that it has to outbid
 	}
-	// Either sender takes the answer for its successor's claim, and makes an offer.
+	// In both cases the sender takes the answer as its successor's claim, and sends its session state.
 	isOlder := c.ConnectTime < l.ConnectTime
 	seeksThis := c.State == roaming.Left && c.ConnectTime == l.ConnectTime
 	return !l.left() && (isOlder || seeksThis)
 }
 
-// announceEnd ends what an expiring session has left behind on other brokers.
+// announceEnd tells the earlier brokers of an expiring session to end their copies of it.
 func (s *session) announceEnd() {
 	hasMovedHere := s.header.Merged != 0 && !s.header.left()
 	if hasMovedHere && s.roams() {

@@ -23,12 +23,12 @@ type client interface {
 
 	// These are the steps of a move, in their order.
 
-	// completeOffer adds the client's own state to an offer that describes the session.
-	completeOffer(o *offer)
-	// permits reports whether the session's user may take an offer.
-	permits(o *offer) bool
-	// acceptLate handles an offer that comes after the claim; see session.onLateOffer.
-	acceptLate(o *offer)
+	// completeState adds the protocol's own fields to a session state.
+	completeState(st *sessionState)
+	// permits reports whether the session's user may take over a session state.
+	permits(st *sessionState) bool
+	// acceptLate handles a session state that arrives after the claim; see session.onLateState.
+	acceptLate(st *sessionState)
 	// completePull adds to a pull that the successor is about to send.
 	completePull(p *pull, to roaming.Route)
 	// pulled is called on the session that has left, before it hands its messages over.
@@ -40,16 +40,15 @@ type client interface {
 
 	// completeListing adds what a neighbour needs to continue a subscription.
 	completeListing(x *holds, sub *Subscription)
-	// acceptKept handles an offer of kept messages that comes after the claim.
-	acceptKept(o *offer)
+	// acceptKept handles a session state with kept messages that arrives after the claim.
+	acceptKept(st *sessionState)
 	// prepareCopy is called before the kept messages of a listing are copied into listing.copy.
 	prepareCopy(l *listing, k *dest.Kept)
-	// standIn gives a session that has left the subscriptions of some backlogs.
+	// standIn gives a stand-in (see table.standIn) the subscriptions of some backlogs.
 	standIn(backlogs []backlog, isNew bool)
-	// completeYield adds to an offer what a successor would otherwise learn from the client. It
-	// reports whether the session may be yielded.
-	completeYield(o *offer) bool
-	// adoptOffline makes the session the successor of latest, an offer of the claim, although its
-	// client is not connected.
-	adoptOffline(cl *claim, latest *offer, resumed bool)
+	// completeYield adds to a session state what a successor would otherwise learn from the client. It
+	// reports whether a neighbour may adopt the session.
+	completeYield(st *sessionState) bool
+	// adoptOffline makes the session the successor of latest, although its client is not connected.
+	adoptOffline(cl *claim, latest *sessionState, resumed bool)
 }

@@ -18,10 +18,11 @@ const (
 	// A session ends after two complete echoes, endGap apart. A message that was between two
 	// brokers during the first has arrived by the second, or is a backlog.
 	endGap = time.Minute
-	// A session that has left and is not being forwarded looks for its successor at growing intervals.
+	// A session that has left, and has no handover running, repeats its claim at growing intervals to
+	// find its successor.
 	firstSearch = 5 * time.Second
 	lastSearch  = 5 * time.Minute
-	// progressInterval is the least time between two progress notes that are not Done.
+	// progressInterval is the least time between two progress reports that are not Done.
 	progressInterval = 500 * time.Millisecond
 )
 
@@ -43,7 +44,7 @@ type departure struct {
 	to       roaming.Route
 	stops    map[*dest.Durable]func()
 	due      map[*dest.Durable]int64 // the messages that pull.Only still waits for
-	reported time.Duration           // the time of the last progress note
+	reported time.Duration           // the time of the last progress report
 	search   time.Duration           // the next interval
 	timer    loop.Timer              // for the next search, or for the end
 
@@ -57,11 +58,11 @@ type departure struct {
 	wasCurrent bool // a successor has had all its messages, and no handover has failed since
 }
 
-// leave gives a session without a connection up to a later connection on another broker, and
-// returns the offer for that broker.
-func (s *session) leave(c *roaming.Claim) *offer {
+// leave gives up a session that has no connection to a later connection on another broker. It
+// returns the session state for that broker.
+func (s *session) leave(c *roaming.Claim) *sessionState {
 	t, h := s.t, &s.header
-	if c.ConnectTime > h.Follows { // a new successor; the known one only needs the offer again
+	if c.ConnectTime > h.Follows { // a new successor; the known one only needs the session state again
 		hadLeft := h.left()
 		wasCurrent := !hadLeft || s.departure.wasCurrent
 		s.endMove()
@@ -81,19 +82,18 @@ func (s *session) leave(c *roaming.Claim) *offer {
 		}
 	}
 	s.departure.answered = true
-	o := &offer{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken}
-	s.describe(o)
-	return o
+	st := &sessionState{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken}
+	s.describe(st)
+	return st
 }
 
-// sendOffer sends the result of leave.
-func (s *session) sendOffer(o *offer, to roaming.Route) {
-	hasHistory := len(o.Consumed) > 0 || len(o.Ended) > 0
-	if whole := s.send(to, note{Offer: o}); !whole && hasHistory {
-		// A released broker ignores fragments, but can do with less.
-		o.Consumed = nil
-		o.Ended = nil
-		s.send(to, note{Offer: o})
+func (s *session) sendState(st *sessionState, to roaming.Route) {
+	hasHistory := len(st.Consumed) > 0 || len(st.Ended) > 0
+	if whole := s.send(to, sessionMessage{State: st}); !whole && hasHistory {
+		// Older releases ignore fragments, but can take the session without its history.
+		st.Consumed = nil
+		st.Ended = nil
+		s.send(to, sessionMessage{State: st})
 	}
 }
 
@@ -109,28 +109,28 @@ func (s *session) depart() {
 	}
 }
 
-// describe fills an offer with the session's state.
-func (s *session) describe(o *offer) {
-	o.Expiry = s.header.Expiry
-	o.Consumed = map[string][2][]byte{}
+// describe copies the session's subscriptions, history and sources into o.
+func (s *session) describe(st *sessionState) {
+	st.Expiry = s.header.Expiry
+	st.Consumed = map[string][2][]byte{}
 	for filter, h := range s.history.consumed {
-		o.Consumed[filter] = h.Encode()
+		st.Consumed[filter] = h.Encode()
 	}
-	o.Ended = maps.Clone(s.history.ended)
-	o.Generation = s.header.Generation
-	o.Asks = true
-	o.Partial = s.header.Partial
-	s.client.completeOffer(o)
+	st.Ended = maps.Clone(s.history.ended)
+	st.Generation = s.header.Generation
+	st.Asks = true
+	st.Partial = s.header.Partial
+	s.client.completeState(st)
 	for _, sub := range s.Subscriptions() {
-		o.Subscriptions = append(o.Subscriptions, sub.portable())
+		st.Subscriptions = append(st.Subscriptions, sub.portable())
 	}
 	own := s.t.liveSource()
 	// A session that is still arriving has frozen its own subscriptions.
 	if slices.Contains(s.header.Sources, own) {
 		own.ConnectTime = s.header.ConnectTime
 	}
-	o.Sources = append([]source{own}, s.header.Sources...)
-	o.Sources = o.Sources[:min(len(o.Sources), maxSources)]
+	st.Sources = append([]source{own}, s.header.Sources...)
+	st.Sources = st.Sources[:min(len(st.Sources), maxSources)]
 }
 
 // portable returns a copy of a subscription without the fields that concern only one broker.
@@ -143,7 +143,7 @@ func (s *Subscription) portable() *Subscription {
 	return sub
 }
 
-// stopForwarding ends the handovers, and starts the search for the successor and the expiry.
+// stopForwarding ends the handovers. It starts the search for the successor, and the expiry timer.
 func (d *departure) stopForwarding() {
 	s := d.s
 	d.stopHandovers()
@@ -188,7 +188,7 @@ func (d *departure) awaitsRetries() bool {
 	return s.t.rt.Wall() < s.header.KeepUntil && !s.t.dests.HavePostponedReturned()
 }
 
-// endIfSuperseded ends an empty session that has left, on a broker whose setting has been removed.
+// endIfSuperseded ends an empty session that has left, if this broker's sessions no longer move.
 func (d *departure) endIfSuperseded() {
 	s := d.s
 	isCurrent := s.t.byClientID[s.header.ClientID] == s
@@ -202,12 +202,12 @@ func (d *departure) endIfSuperseded() {
 func (d *departure) onPull(p *pull, from roaming.Route) {
 	s := d.s
 	h := &s.header
-	if p.ConnectTime != h.Follows { // the client has moved on since the offer
+	if p.ConnectTime != h.Follows { // the client has moved on since the state was sent
 		return
 	}
 	if d.asked && d.pull != nil && p.All {
-		// The question about the end has caused this pull, which may have come by another path. The
-		// handovers go on, and so does the wait.
+		// The claim of endAfter has caused this pull, which may have come by another path. The handovers
+		// continue on their present path, and so does the wait for the end.
 		from = d.to
 	}
 	d.asked = false
@@ -252,8 +252,9 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 	d.wasCurrent = d.wasCurrent || s.isEmpty()
 }
 
-// hasOutstayed reports whether a broker in its last run has forwarded a session for long enough.
-// That time does not begin anew with each successor, because the client may move every few seconds.
+// hasOutstayed reports whether a broker with Config.LastRun has handed a session's messages over
+// for long enough. That time does not restart with each successor, because the client may move
+// often.
 func (d *departure) hasOutstayed() bool {
 	s := d.s
 	rt, wait := s.t.rt, s.t.cfg.FollowTimeout
@@ -274,9 +275,9 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 	s := d.s
 	all, times := s.durablesOf(sub)
 	for i, durable := range all {
-		// A filter that was subscribed while the session was arriving has no live part. Its Durable
-		// gets what is published, but the offer lists it among the frozen ones.
-		// A kept source is never that Durable, although a stand-in may have the same connect time.
+		// A filter that was subscribed while the session was arriving has no live part. Its Durable gets
+		// what is published, but the session state lists it among the frozen ones. A kept source is never
+		// that Durable, although a stand-in may have the same connect time.
 		only := d.pull.Only
 		isMain := only != nil && !only.Kept && durable.Key.Name == sub.Durable
 		awaitsMain := isMain && only.ConnectTime == s.header.ConnectTime
@@ -301,7 +302,6 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 	return true
 }
 
-// settled handles the successor's answer to one message.
 func (d *departure) settled(durable *dest.Durable, err error) {
 	if err != nil {
 		d.handoverFailed()
@@ -327,7 +327,7 @@ func (d *departure) handoverFailed() {
 	d.stopForwarding()
 }
 
-// reportProgress keeps the successor waiting for the source that it has pulled, or releases it.
+// reportProgress tells the successor whether the source that it has pulled is done.
 func (d *departure) reportProgress() {
 	s := d.s
 	now := s.t.rt.Mono()
@@ -339,7 +339,7 @@ func (d *departure) reportProgress() {
 	d.reported = now
 	s.header.OfflineSince = s.t.rt.Wall() // a long handover must not let the session expire
 	s.t.scheduleExpiry(s)
-	s.send(d.to, note{Progress: &progress{Number: d.pull.Number, Done: done}})
+	s.send(d.to, sessionMessage{Progress: &progress{Number: d.pull.Number, Done: done}})
 }
 
 func (t *table) endGap() time.Duration { return min(endGap, t.cfg.FollowTimeout/2) }
@@ -425,7 +425,7 @@ func (d *departure) awaitCopies() {
 	})
 }
 
-// ending returns what a session that has left asks about before it ends.
+// ending returns the roaming.Ending with which a session that has left asks whether it may end.
 func (d *departure) ending() *roaming.Ending {
 	s := d.s
 	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond

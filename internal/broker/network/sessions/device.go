@@ -116,7 +116,7 @@ func (s *Device) ended() {
 	s.publishWill()
 }
 
-// judge decides what another broker's claim means for the session.
+// judge answers another broker's claim to the session.
 func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 	switch h := &s.header; {
 	case c.State == roaming.Ended:
@@ -125,9 +125,9 @@ func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 			s.t.end(s.session)
 		}
 	case c.Native && h.native():
-		// Both sessions are from before sessions could move, when two devices could share an id.
+		// Both sessions were created before sessions could move, when two devices could share an id.
 		s.t.setApart(c.ClientID)
-		s.send(from, note{Apart: true})
+		s.send(from, sessionMessage{Apart: true})
 	case s.suspectsTwin(c, from):
 		s.probeForTwin(c, from, answered)
 		return
@@ -140,27 +140,26 @@ func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 	answered()
 }
 
-// giveUp answers the claim of a later connection on another broker.
 func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	h := &s.header
 	rounds := s.nextRound(to)
 	s.closeForSuccessor()
 	// The session ends with its connection, or the client has asked for a clean start since. The
-	// offer is then empty, and only continues the takeoverStreak.
+	// session state is then empty, and only continues the takeoverStreak.
 	if h.Expiry == 0 || h.ConnectTime < c.Born {
-		empty := &offer{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken, Rounds: rounds}
-		s.send(to, note{Offer: empty})
+		empty := &sessionState{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken, Rounds: rounds}
+		s.send(to, sessionMessage{State: empty})
 		s.t.end(s.session)
 		answered()
 		return
 	}
-	o := s.leave(c)
-	o.Rounds = rounds
+	st := s.leave(c)
+	st.Rounds = rounds
 	send := func() {
-		s.sendOffer(o, to)
+		s.sendState(st, to)
 		answered()
 	}
-	if len(o.Received) > 0 { // the successor would confirm messages that a crash can still lose
+	if len(st.Received) > 0 { // the successor would confirm messages that a crash can still lose
 		s.WhenStored(send)
 	} else {
 		send()
@@ -181,22 +180,22 @@ func (s *Device) closeForSuccessor() {
 	c.CloseFor(message.LinkStolen, text)
 }
 
-func (s *Device) completeOffer(o *offer) { s.PacketIDs.describe(o) }
+func (s *Device) completeState(st *sessionState) { s.PacketIDs.describe(st) }
 
-// permits is always true, because only the same login gets an offer.
-func (s *Device) permits(*offer) bool { return true }
+// permits is always true, because a session state goes only to a session with the same login.
+func (s *Device) permits(*sessionState) bool { return true }
 
-// takeState is takeOver with the packet ids. The result is the Session Present flag.
+// takeState calls takeOver, and takes over the packet ids too. It returns the Session Present flag.
 func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
-	s.streak = streakOf(cl.offers)
+	s.streak = streakOf(cl.states)
 	s.heard = s.t.rt.Mono()
 	s.probe = nil
 	merged, inherited := s.takeOver(cl, resumed)
 	if inherited != nil && !inherited.isOwn() {
 		s.PacketIDs.replace(inherited)
 	}
-	for _, o := range merged {
-		s.PacketIDs.reserve(o)
+	for _, st := range merged {
+		s.PacketIDs.reserve(st)
 	}
 	inNetwork := s.t.network.Joined() || s.header.Merged != 0
 	if inNetwork && s.hasQoS2() {
@@ -206,8 +205,9 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	if len(s.twinsFilters()) > 0 && !s.hasSubscribedHere() {
 		return false
 	}
-	// If the latest offer is taken, its successor cannot be reached. The client must then forget the
-	// packet ids that are not known here, and repeat the subscriptions that it has made there.
+	// If the latest state is Taken, the session moved on to a broker that cannot be reached. The
+	// client must then forget the packet ids that are not known here, and repeat the subscriptions
+	// that it has made there.
 	if inherited != nil && inherited.Taken {
 		return !s.hasQoS2() && !s.lacksListedTopic()
 	}
@@ -233,14 +233,14 @@ func (s *Device) lacksListedTopic() bool {
 	return false
 }
 
-func (s *Device) acceptLate(o *offer) {
-	s.dropPresumed(o)
-	s.history.mergeEnded(o)
-	added, isMerged := s.mergeLate(o)
+func (s *Device) acceptLate(st *sessionState) {
+	s.dropPresumed(st)
+	s.history.mergeEnded(st)
+	added, isMerged := s.mergeLate(st)
 	if !isMerged {
 		return
 	}
-	s.PacketIDs.reserve(o)
+	s.PacketIDs.reserve(st)
 	for _, sub := range added {
 		if s.conn != nil {
 			s.front.Added(sub)
@@ -250,7 +250,6 @@ func (s *Device) acceptLate(o *offer) {
 
 func (s *Device) completePull(*pull, roaming.Route) {}
 
-// pulled forgets the packet ids, which the successor has stored.
 func (s *Device) pulled(*pull) { s.PacketIDs.forgetAll() }
 
 func (s *Device) arrived() {}

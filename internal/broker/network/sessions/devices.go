@@ -48,7 +48,6 @@ func (t *Devices) newDevice(s *session) client {
 	return &Device{session: s, PacketIDs: PacketIDs{s: s}, devices: t}
 }
 
-// asDevice returns the client of a session of Devices, or nil if s is nil.
 func asDevice(s *session) *Device {
 	if s == nil {
 		return nil
@@ -229,7 +228,7 @@ func (t *Devices) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
 		return false
 	}
 	isReplaced := s.roams() && s.header.Login == c.Login && s.header.yieldsTo(c)
-	// The rest of the claimant's wait is for a probe and for the offer.
+	// Only a quarter of AnswerTime is used. The rest is for a probe and for the session state.
 	return isReplaced && s.conn.AwaitEnd(conn.BeforeReplacing(roaming.AnswerTime/4), done)
 }
 
@@ -248,30 +247,30 @@ func (t *Devices) Claimed(c *roaming.Claim, from roaming.Route, answered func())
 
 // OnSessionMessage implements roaming.Sessions.
 func (t *Devices) OnSessionMessage(text []byte, from roaming.Route) (valid bool) {
-	n, valid := t.decode(text, from)
-	if n == nil {
+	m, valid := t.decode(text, from)
+	if m == nil {
 		return valid
 	}
 	if !t.outlivesBrokers() { // devices move between brokers with and without the setting
-		n.stripListing()
+		m.stripListing()
 	}
-	switch o := n.earlyOffer(); {
-	case o == nil:
+	switch st := m.earlyState(); {
+	case st == nil:
 	case !t.outlivesBrokers():
 		return true
-	case o.Expiry == 0 || n.ClientID == "" || n.ClientID == message.SharedClientID:
+	case st.Expiry == 0 || m.ClientID == "" || m.ClientID == message.SharedClientID:
 		return false
-	case n.Yield != nil && !t.hasRoomFor(n, from):
+	case m.Yield != nil && !t.hasRoomFor(m, from):
 		return true
 	}
-	return t.onNote(n, from)
+	return t.onMessage(m, from)
 }
 
-// hasRoomFor reports whether this broker can take the session that a neighbour yields.
-func (t *Devices) hasRoomFor(n *note, from roaming.Route) bool {
-	s := t.byClientID[n.ClientID]
+// hasRoomFor reports whether this broker can take the session in a neighbour's Yield.
+func (t *Devices) hasRoomFor(m *sessionMessage, from roaming.Route) bool {
+	s := t.byClientID[m.ClientID]
 	isFull := s == nil && len(t.byClientID) >= MaxSessions
-	return !isFull && !t.isApart(n.ClientID) && t.sessionFor(n.ClientID, n.Login, from) == s
+	return !isFull && !t.isApart(m.ClientID) && t.sessionFor(m.ClientID, m.Login, from) == s
 }
 
 // Restore recreates the sessions from a store's records, which must be sorted by key. The

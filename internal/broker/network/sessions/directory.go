@@ -27,8 +27,8 @@ const (
 	listPause = 20 * time.Millisecond
 )
 
-// directory is the durable subscriptions of the neighbours' sessions. It is needed when a neighbour
-// cannot be asked: it says whose messages this broker keeps for that neighbour.
+// directory has the listings of the neighbours' sessions. When a neighbour is absent, they say for
+// which subscribers this broker keeps messages.
 type directory struct {
 	t          *table
 	peers      map[message.BrokerID]*peerEntry
@@ -45,7 +45,7 @@ type directory struct {
 	// sibling is the directory of the broker's other table. Both share network durable subscriptions.
 	sibling *directory
 
-	// These let neighbours see that the store is an older one; see directory_restore.go.
+	// These fields let neighbours detect a store that was restored; see directory_restore.go.
 	run       uint64              // random
 	stored    roaming.ConnectTime // the highest that the store has had at the start
 	erased    roaming.ConnectTime // the highest that may be in no session's record
@@ -68,19 +68,20 @@ type unsentList struct {
 	clientIDs []string
 }
 
-// peerEntry is the record of a neighbour.
+// peerEntry is what the directory stores about a neighbour.
 type peerEntry struct {
 	Relays bool `json:"relays,omitempty"` // as in directory
 	// Lost is when its last link ended, in ms since the epoch, or 0 while it has one.
 	Lost int64 `json:"lost,omitempty"`
-	// Name finds its network durable subscriptions when they have passed to its replacement.
+	// Name is the neighbour's. It finds the network durable subscriptions that a replacement has
+	// taken.
 	Name string `json:"name,omitempty"`
-	// Outdated means that it may have subscriptions that it has not listed; see kept_spare.go.
+	// Outdated means that the neighbour may have subscriptions that it has not listed (kept_spare.go).
 	Outdated bool `json:"outdated,omitempty"`
 
-	// Run is listMark.Run of its last list.
+	// Run is the listMark.Run of the neighbour's last list.
 	Run uint64 `json:"run,omitempty"`
-	// Synced is its latest directory.synced.
+	// Synced is the latest directory.synced that the neighbour has reported.
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
 
 	spare     []*dest.Durable   // those that its last review has found to have spare copies
@@ -100,13 +101,15 @@ type listing struct {
 	holds
 	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
 	After int64 `json:"after"`
-	// Listed is a stamp that the neighbour's store has, unless that is older than the subscription.
+	// Listed is a connect time that the neighbour's store has reached, unless the store was restored
+	// from a backup that lacks the subscription.
 	Listed roaming.ConnectTime `json:"listed,omitempty"`
 	// Taken means that the subscriber's later broker gets all messages that are kept for it.
 	Taken bool `json:"taken,omitempty"`
 	// Fed means that Group has got the kept messages on this broker; see feedGroups.
 	Fed bool `json:"fed,omitempty"`
-	// Forgotten means that the neighbour has returned with an older store.
+	// Forgotten means that the neighbour has returned with an older store, which lacks the
+	// subscription.
 	Forgotten bool `json:"forgotten,omitempty"`
 
 	peer message.BrokerID
@@ -134,7 +137,7 @@ type directoryRecord struct {
 	Erased  roaming.ConnectTime `json:"erased,omitempty"`
 }
 
-// holds tells a neighbour of one durable subscription of a session.
+// holds is the content of a listing: one durable subscription of a session, as its broker sends it.
 type holds struct {
 	Topic       string              `json:"topic"`
 	Group       string              `json:"group,omitempty"` // the name of a shared subscription
@@ -146,17 +149,17 @@ type holds struct {
 	Subscribed roaming.ConnectTime `json:"subscribed,omitempty"` // of the Subscription; never 0
 	Selector   string              `json:"selector,omitempty"`
 	NoLocal    bool                `json:"noLocal,omitempty"`
-	User       string              `json:"user,omitempty"`  // as in offer
-	Owner      string              `json:"owner,omitempty"` // as in offer
+	User       string              `json:"user,omitempty"`  // as in sessionState
+	Owner      string              `json:"owner,omitempty"` // as in sessionState
 	Device     deviceHolds         `json:"device,omitzero"`
-	// Announced is session.announced, for Subscribers. A crash may lose a later ConnectTime, and is no
-	// restore.
+	// Announced is session.announced, in Subscribers. A restore is detected by it and not by
+	// ConnectTime, whose latest value a mere crash can lose.
 	Announced roaming.ConnectTime `json:"announced,omitempty"`
 }
 
-// listMark is a note about all sessions of its sender.
+// listMark begins or ends the list of all sessions that a broker sends to a neighbour.
 type listMark struct {
-	// Begins and Ends enclose the holds of all its subscriptions.
+	// Begins comes before the listings, and Ends after them.
 	Begins bool `json:"begins,omitempty"`
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
@@ -177,7 +180,7 @@ func (s *session) announce(sub *Subscription) {
 	if d := &s.t.directory; !d.active {
 		d.activate()
 	} else if s.t.network.Joined() {
-		s.t.network.TellAll(s.holdsNote(sub), sub.Topic)
+		s.t.network.TellAll(s.holdsMessage(sub), sub.Topic)
 	}
 }
 
@@ -194,27 +197,28 @@ func (s *session) announceAll() {
 	}
 }
 
-// announceChange is for a change of the header that only the listings of roamingClients show.
+// announceChange lists the subscriptions again after a change of the header. Only with
+// roamingClients do listings contain such fields.
 func (s *session) announceChange() {
 	if s.t.outlivesBrokers() {
 		s.announceAll()
 	}
 }
 
-func (s *session) holdsNote(sub *Subscription) []byte {
+func (s *session) holdsMessage(sub *Subscription) []byte {
 	h := &s.header
 	x := &holds{Topic: sub.Topic, Group: sub.group(), ConnectTime: h.ConnectTime, Left: h.left(),
 		Gone: s.subscriptions[sub.Filter] == nil}
 	mayContinue := h.Expiry > 0 && !h.Provisional
 	if s.t.outlivesBrokers() && !x.Gone && mayContinue {
-		x.Subscribed = max(sub.ConnectTime, someStamp)
+		x.Subscribed = max(sub.ConnectTime, someTime)
 		x.Selector = sub.Selector
 		x.NoLocal = sub.NoLocal
 		x.User = h.User
 		x.Owner = s.encodedOwner(sub)
 		s.client.completeListing(x, sub)
 	}
-	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
+	return sessionMessage{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
 }
 
 // group returns the name of a shared subscription, and "" for any other.
@@ -243,10 +247,10 @@ func (t *table) LinksChanged(peer message.BrokerID) {
 	}
 	if !d.relays && t.network.Neighbours() > 1 {
 		d.relays = true
-		t.network.TellAll(note{List: &listMark{Relays: true}}.encode())
+		t.network.TellAll(sessionMessage{List: &listMark{Relays: true}}.encode())
 	}
-	// A link that ends may lose notes, so the list is repeated on a parallel one too.
-	t.network.Tell(peer, note{List: d.firstMark()}.encode())
+	// A link that ends may lose session messages, so the list is repeated on any parallel link.
+	t.network.Tell(peer, sessionMessage{List: d.firstMark()}.encode())
 	d.beginList(unsentList{peer, t.ClientIDs()})
 }
 
@@ -291,7 +295,6 @@ func (d *directory) retiredPeers() (all []message.BrokerID) {
 	return all
 }
 
-// listingsOf returns the listings of a neighbour, sorted.
 func (d *directory) listingsOf(peer message.BrokerID) []*listing {
 	if d.peers[peer] == nil {
 		return nil
@@ -345,7 +348,7 @@ func (d *directory) sendSlice() {
 		d.sliceUsed += n
 		l.clientIDs = l.clientIDs[n:]
 		if len(l.clientIDs) == 0 {
-			t.network.Tell(l.peer, note{List: &listMark{Ends: true}}.encode())
+			t.network.Tell(l.peer, sessionMessage{List: &listMark{Ends: true}}.encode())
 			d.lists = slices.Delete(d.lists, 0, 1)
 		}
 	}
@@ -357,14 +360,14 @@ func (d *directory) sendSlice() {
 	}
 }
 
-// listSession does nothing for a session that has ended meanwhile, which is nil.
+// listSession sends a session's listings to a peer. s is nil if the session has ended meanwhile.
 func (d *directory) listSession(peer message.BrokerID, s *session) {
 	if s == nil || s.header.Pinned {
 		return
 	}
 	for _, sub := range s.Subscriptions() {
 		if sub.Durable != "" {
-			d.t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
+			d.t.network.Tell(peer, s.holdsMessage(sub), sub.Topic)
 		}
 	}
 }
@@ -376,31 +379,31 @@ func (d *directory) peer(id message.BrokerID) *peerEntry {
 	return d.peers[id]
 }
 
-// noted handles a note with Holds, List or Synced, and reports whether it is valid.
-func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
+// onMessage handles a message with Holds, List or Synced, and reports whether it is valid.
+func (d *directory) onMessage(m *sessionMessage, from roaming.Route) (valid bool) {
 	switch {
 	case len(from.Path) != 1:
 		return false
 	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
-	case n.List != nil:
-		d.onMark(from.Broker(), from.Link, n.List)
-	case n.Synced != 0:
-		d.onSynced(from.Broker(), n.Synced)
-	case !n.Holds.valid():
+	case m.List != nil:
+		d.onMark(from.Broker(), from.Link, m.List)
+	case m.Synced != 0:
+		d.onSynced(from.Broker(), m.Synced)
+	case !m.Holds.valid():
 		return false
 	default:
-		d.onHolds(from.Broker(), n)
+		d.onHolds(from.Broker(), m)
 	}
 	return true
 }
 
-// stripListing removes what only a broker with roamingClients acts on.
-func (n *note) stripListing() {
-	if n.List != nil {
-		n.List.Run = 0
-		n.List.Number = 0
+// stripListing clears the fields of a listing that only a broker with roamingClients uses.
+func (m *sessionMessage) stripListing() {
+	if m.List != nil {
+		m.List.Run = 0
+		m.List.Number = 0
 	}
-	if h := n.Holds; h != nil {
+	if h := m.Holds; h != nil {
 		*h = holds{Topic: h.Topic, Group: h.Group, ConnectTime: h.ConnectTime, Left: h.Left, Gone: h.Gone}
 	}
 }
@@ -410,7 +413,6 @@ func (h *holds) valid() bool {
 		h.ConnectTime.Valid() && h.Subscribed.Valid() && h.validForDevice()
 }
 
-// listed returns the value of listing.Listed.
 func (h *holds) listed() roaming.ConnectTime {
 	if h.Device.Filter != "" {
 		return h.Device.Made
@@ -422,7 +424,7 @@ func (h *holds) listed() roaming.ConnectTime {
 // neighbour begins a new list on each new link, while the old list may still be on a parallel link.
 func (p *peerEntry) isOfOtherList(m *listMark, link *channels.Link) bool {
 	if m.Begins {
-		// After an absence no list is current, and only a first mark ends the absence.
+		// After an absence no list is current, so every mark with Begins counts.
 		return p.Lost == 0 && m.Run == p.Run && m.Number < p.listNumber
 	}
 	return m.Ends && link != p.listLink
@@ -487,20 +489,20 @@ func (d *directory) ofReplacedPeers() (all []*listing) {
 	return all
 }
 
-func (d *directory) onHolds(peer message.BrokerID, n *note) {
-	l := d.byClientID[n.ClientID][listingKey{peer, n.Holds.Topic, n.Holds.Group}]
-	if l != nil && (n.Holds.Gone || l.Login != n.Login) {
+func (d *directory) onHolds(peer message.BrokerID, m *sessionMessage) {
+	l := d.byClientID[m.ClientID][listingKey{peer, m.Holds.Topic, m.Holds.Group}]
+	if l != nil && (m.Holds.Gone || l.Login != m.Login) {
 		d.remove(l)
 		l = nil
 	}
-	// A subscription in a list is older than the link, so any kept message may be for it.
-	isOlder := d.peer(peer).isListing && n.Holds.Subscribed != 0 && (l == nil || l.Subscribed == 0)
+	// A subscription in a full list is older than the link, so any kept message may belong to it.
+	isOlder := d.peer(peer).isListing && m.Holds.Subscribed != 0 && (l == nil || l.Subscribed == 0)
 	if l == nil {
-		if n.Holds.Gone || d.count >= maxListings {
+		if m.Holds.Gone || d.count >= maxListings {
 			return
 		}
-		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
-			Listed: n.Holds.listed(), peer: peer, heardAt: d.t.rt.Mono()}
+		l = &listing{ClientID: m.ClientID, Login: m.Login, holds: *m.Holds, After: d.t.rt.Sequence(),
+			Listed: m.Holds.listed(), peer: peer, heardAt: d.t.rt.Mono()}
 		d.add(l)
 		d.putListing(l)
 	}
@@ -508,11 +510,11 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 	if isOlder {
 		l.After = 0
 	}
-	if n.Holds.Left && !l.Left {
+	if m.Holds.Left && !l.Left {
 		l.leftAt = d.t.rt.Wall()
 	}
-	if l.holds != *n.Holds || l.Forgotten || isOlder {
-		l.holds = *n.Holds
+	if l.holds != *m.Holds || l.Forgotten || isOlder {
+		l.holds = *m.Holds
 		l.Listed = l.listed()
 		l.Forgotten = false
 		l.Taken = false
@@ -541,10 +543,8 @@ func (d *directory) remove(l *listing) {
 	}
 }
 
-// isListed is false for a listing that has been removed.
 func (d *directory) isListed(l *listing) bool { return d.byClientID[l.ClientID][l.key()] == l }
 
-// knows reports whether a neighbour has ever listed its sessions.
 func (d *directory) knows(peer message.BrokerID) bool { return d.peers[peer] != nil }
 
 // keptFor returns the network durable subscriptions that have the messages of a listing.
@@ -599,7 +599,7 @@ func (d *directory) latest(clientID, login, topic string) (found *listing) {
 		if l == nil || l.Login != login {
 			continue
 		}
-		// A stand-in has the stamp of the session that it stands for.
+		// A stand-in has the connect time of the session that it stands for.
 		if found == nil || l.ConnectTime > found.ConnectTime ||
 			(l.ConnectTime == found.ConnectTime && found.Left) {
 			found = l

@@ -11,15 +11,15 @@ import (
 )
 
 // A broker that is restored from a backup has forgotten the subscriptions that came later. To its
-// neighbours that would look as if their clients had unsubscribed. So each list begins with the
-// highest stamp that the store has ever had, and a neighbour adopts the listings above it. Until
-// then it holds their messages back, because the restored broker would drop them.
+// neighbours that would look as if their clients had unsubscribed. So each list of sessions begins
+// with the highest connect time that the store has ever had, and a neighbour adopts the listings
+// above it. Until then it holds their messages back, because the restored broker would drop them.
 //
 // An MQTT session is also adopted if it has only connected since the backup, because its restored
 // expiry and packet ids are wrong. That would be too much after a crash, which loses the last
-// stamps too. So the store must be behind a stamp that the broker has reported as synced.
+// connect times too. So the store must be behind a connect time that the broker has reported as
+// synced.
 
-// firstMark returns the mark with which a list begins.
 func (d *directory) firstMark() *listMark {
 	m := &listMark{Begins: true, Relays: d.relays}
 	if !d.t.outlivesBrokers() {
@@ -43,24 +43,24 @@ func (d *directory) firstMark() *listMark {
 	return m
 }
 
-// noteErased keeps the stamp of a session that has ended, if no stored one may be as high.
-func (d *directory) noteErased(stamp roaming.ConnectTime) {
-	if d.t.outlivesBrokers() && stamp > d.erased {
-		d.erased = stamp
-		d.put(d.key(), directoryRecord{Erased: stamp})
+// noteErased stores the highest connect time so far, so that it outlasts its session's record.
+func (d *directory) noteErased(at roaming.ConnectTime) {
+	if d.t.outlivesBrokers() && at > d.erased {
+		d.erased = at
+		d.put(d.key(), directoryRecord{Erased: at})
 	}
 }
 
-// nextMade returns the stamp of a new MQTT subscription, and stores it as the highest. The stamp of
-// its connection would not do, because a backup may be taken between two of its subscribes.
+// nextMade returns Subscription.Made for a new MQTT subscription, and stores it as the highest
+// time. The time of the connect would not do, because a backup may be taken between two subscribes.
 func (d *directory) nextMade() roaming.ConnectTime {
-	d.noteStamp(max(d.erased+1, d.t.network.NextConnectTime(0)))
+	d.noteTime(max(d.erased+1, d.t.network.NextConnectTime(0)))
 	return d.erased
 }
 
-// noteStamp stores the stamp of an MQTT connect or subscribe, and then reports it as synced.
-func (d *directory) noteStamp(stamp roaming.ConnectTime) {
-	d.noteErased(stamp)
+// noteTime stores the time of an MQTT connect or subscribe, and then reports it as synced.
+func (d *directory) noteTime(at roaming.ConnectTime) {
+	d.noteErased(at)
 	if d.isSyncing || d.synced == d.erased || !d.t.rt.Persistent {
 		return
 	}
@@ -70,20 +70,21 @@ func (d *directory) noteStamp(stamp roaming.ConnectTime) {
 		d.t.rt.Soon(func() {
 			d.isSyncing = false
 			d.synced = written
-			d.t.network.TellAll(note{Synced: written}.encode())
-			d.noteStamp(d.erased)
+			d.t.network.TellAll(sessionMessage{Synced: written}.encode())
+			d.noteTime(d.erased)
 		})
 	})
 }
 
-func (d *directory) onSynced(peer message.BrokerID, stamp roaming.ConnectTime) {
-	if p := d.peers[peer]; p != nil && d.t.outlivesBrokers() && stamp > p.Synced {
-		p.Synced = stamp
+func (d *directory) onSynced(peer message.BrokerID, at roaming.ConnectTime) {
+	if p := d.peers[peer]; p != nil && d.t.outlivesBrokers() && at > p.Synced {
+		p.Synced = at
 		d.putPeer(peer)
 	}
 }
 
-// holdUntilListed holds the messages for a neighbour whose link has opened.
+// holdUntilListed holds back the kept messages for a neighbour whose link has opened, until its
+// list of sessions shows whether it has forgotten any subscription.
 func (d *directory) holdUntilListed(peer message.BrokerID) {
 	p := d.peers[peer]
 	if p == nil || p.Run == 0 || p.release != nil {
@@ -121,7 +122,8 @@ func (p *peerEntry) endHold() {
 	}
 }
 
-// adoptForgotten handles the first mark of a neighbour's list.
+// adoptForgotten adopts the subscriptions that a restored neighbour has forgotten. m is the mark
+// that begins the neighbour's list.
 func (d *directory) adoptForgotten(peer message.BrokerID, m *listMark) {
 	p := d.peer(peer)
 	defer p.endHold()

@@ -1,6 +1,17 @@
 // Package sessions owns the state of a client that outlives its connections, and moves it to the
 // broker that the client uses next.
 //
+// Terms:
+//
+//	claim, echo    a flooded request for a client's session; the news that all have answered
+//	connect time   orders the connections of one client id, on all brokers
+//	successor      the session on the client's later broker; the earlier session has then "left"
+//	session state  the subscriptions, history and sources that a session sends its successor
+//	source, pull   a place where messages wait for a session; the successor's request for them
+//	history        what the client has acknowledged and unsubscribed
+//	listing        a broker's record of a durable subscription on a neighbour
+//	kept messages  those that wait in a network durable subscription for an absent neighbour
+//
 // The session of an MQTT client is a [Device]. It has the client's subscriptions, the packet ids of
 // unfinished deliveries in both directions, and a will message that is not due yet. Its messages
 // are in ordinary durable subscriptions or queues, which [Devices] deletes when the session ends.
@@ -12,7 +23,7 @@
 // Both kinds of session move in the same way, so they share most of their code:
 //
 //	shared               MQTT                  other protocols
-//	table                Devices               Subscribers        receive claims and notes
+//	table                Devices               Subscribers        receive claims and messages
 //	session              Device                subscriber         implement client (client.go)
 //	  history              PacketIDs, will       historyGap
 //	  arrival, departure
@@ -26,28 +37,29 @@
 //
 // # Moving between brokers
 //
-// Each connection has a stamp, and the session belongs to the highest (claim.go). A broker that
-// hears a higher claim (package roaming) closes its connection and offers its state. Its session
-// has then left (departure.go): it still gets what is published, and keeps it until the successor
-// has stored it. The successor merges the offers (takeover.go), and answers each with a pull
-// (arrival.go). Every claim, even one that is repeated when a link opens, starts this exchange
-// again, so no note needs to be resent.
+// The session belongs to the connection with the highest connect time (claim.go). A broker that
+// hears a higher claim (package roaming) closes its connection and sends its session state. Its
+// session has then left (departure.go): it still gets what is published, and keeps it until the
+// successor has stored it. The successor merges the states (takeover.go), and answers each with a
+// pull (arrival.go). Every claim, even one that is repeated when a link opens, starts this exchange
+// again, so no session message needs to be resent.
 //
 // For the order, a session has a list of sources. Its own durable subscription is frozen, and takes
-// their messages one source after another. Meanwhile a live part (parts.go) gets what is published;
-// it is the last source. A session that leaves before it has finished offers the frozen one,
-// followed by its remaining sources. The first live source has all later messages, because the
-// publishers' brokers have never ceased to know it. It is read until they know the successor too.
+// their messages one source after another. Meanwhile a live part, which is a further durable
+// subscription (parts.go), gets what is published; it is the last source. A session that leaves
+// before it has finished names the frozen one as a source, followed by its remaining sources. The
+// first live source has all later messages, because the publishers' brokers have never ceased to
+// know it. It is read until they know the successor too.
 //
 // All sources overlap. A successor drops what it has had, and what the client has acknowledged on
 // any broker (history.go).
 //
-// These are the states of a session on one broker. A new connect leads from any of them to
+// These are the phases of a session on one broker. A new connect leads from any of them to
 // "claiming". The expiry, or a clean start on another broker, ends the session early.
 //
-//	claiming ---a later offer than its own state---> arriving
+//	claiming ---a later state than its own---------> arriving
 //	   |                                              |    |
-//	   | no such offer                                |    |
+//	   | no such state                                |    |
 //	   v                                              |    |
 //	here, connected or not <---the sources are done---'    |
 //	   |                                                   |
@@ -62,22 +74,22 @@
 // A move from broker a to broker b is this exchange:
 //
 //	b -> all  claim       a closes the connection, and stores that the session has left
-//	a -> b    offer       b opens the session, and stores it with its sources
-//	b -> a    pull(Only)  a hands that source over, and sends progress notes until it is done
+//	a -> b    state       b opens the session, and stores it with its sources
+//	b -> a    pull(Only)  a hands that source over, and reports its progress until it is done
 //	b -> a    pull(All)   after the last source; a forwards whatever still reaches it
 //
 // # Invariants
 //
-//  1. A connect gets a higher stamp than each earlier connection that its echo has shown, whatever
-//     the clocks say. Only the loser of two simultaneous connects keeps a lower one.
-//  2. A session leaves only for a higher stamp. Its connection then closes without its will.
+//  1. A connect gets a higher connect time than each earlier connection that its echo has shown,
+//     whatever the clocks say. Only the loser of two simultaneous connects keeps a lower one.
+//  2. A session leaves only for a higher connect time. Its connection then closes without its will.
 //  3. A session that has left keeps each message until the successor has stored it. Unless it ends
 //     early, it ends only when it is empty and two echoes in a row were complete.
 //  4. A successor sends its first pull only after it has stored the session.
 //  5. The client gets the sources in their order. Only a source that cannot be reached, or that
 //     makes no progress on a free route, is overtaken. Its messages follow later.
-//  6. What the client has acknowledged or unsubscribed travels with the offer, so an older copy of
-//     the session brings neither back.
+//  6. What the client has acknowledged or unsubscribed travels with the session state, so an older
+//     copy of the session brings neither back.
 //  7. An expired message becomes one dead letter at most, and none if the client has had it. The
 //     sources pass it on, and the successor decides (freeze in parts.go).
 //
@@ -112,8 +124,8 @@
 //	mqtt/N/s/FILTER  a Subscription
 //	mqtt/N/i/ID      the user, as plain text, of a PUBLISH of QoS 2 whose PUBREL has not arrived
 //	mqtt/N/o/ID      a Flight of QoS 2
-//	mqtt/N/c/I/FILTER  the I-th piece of the acknowledged messages, as runs of an audit.Digest
-//	mqtt/N/u/FILTER  the stamp of the connection that has unsubscribed
+//	mqtt/N/c/I/FILTER  the I-th chunk of the acknowledged messages, as runs of an audit.Digest
+//	mqtt/N/u/FILTER  the connect time of the connection that has unsubscribed
 //	mqtt-peer/HASH  a directoryRecord, which belongs to no session of this broker
 //
 // The records of Subscribers begin with jms1/ and jms1-peer/.

@@ -7,12 +7,12 @@ import (
 )
 
 // When a device's broker dies, its neighbours keep the device's messages in their network durable
-// subscriptions. With roamingClients, they usually offer these messages when the device connects
-// (kept.go). They cannot do so without that setting, if the device's broker is older than 0.6.0, or
-// if they have not missed that broker yet.
+// subscriptions. With roamingClients, they usually hand these messages over when the device
+// connects (kept.go). They cannot do so without that setting, if the device's broker is older than
+// 0.6.0, or if they have not missed that broker yet.
 //
 // A device that connects to such a neighbour finds no session, and subscribes again. That tells the
-// neighbour what the listing does not, so the neighbour makes the offer to its own session then.
+// neighbour what the listing does not, so the neighbour then gives the messages to its own session.
 // The originals go to the old broker when it returns, and the session's history drops them.
 
 // takeNeighboursBacklog gives a subscription the messages that wait here for the neighbour on which
@@ -24,17 +24,17 @@ func (s *Device) takeNeighboursBacklog(filter string) {
 	if l == nil || l.Taken || !slices.ContainsFunc(s.t.directory.keptFor(l), hasMessages) {
 		return
 	}
-	o := s.t.newKeptOffer(l)
-	o.addBacklog(l, sub)
+	st := s.t.newKeptState(l)
+	st.addBacklog(l, sub)
 	s.addLivePart(sub, part{AwaitsCopy: true})
 	s.putLiveLast()
 	// No other broker is a source, so the live part need not wait for them as in putKeptFirst.
 	s.arrive().keptFirst = true
-	s.takeKept([]*offer{o})
+	s.takeKept([]*sessionState{st})
 }
 
-// resumeBacklogs takes each backlog again whose copy a restart may have interrupted. The history
-// drops the messages that the session then has twice.
+// resumeBacklogs repeats each takeNeighboursBacklog that a restart may have interrupted. The
+// history drops the messages that the session then has twice.
 func (s *Device) resumeBacklogs() {
 	if s.header.left() || len(s.header.Sources) == 0 {
 		return

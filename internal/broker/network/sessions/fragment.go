@@ -10,28 +10,25 @@ import (
 // fragmentBytes leaves room for base64 within roaming.MaxPayloadBytes.
 const fragmentBytes = roaming.MaxPayloadBytes / 2
 
-// fragment is a piece of a note that is too large for one command. The pieces are sent in one event
-// and along one path, so no other note of their sender comes between them.
+// fragment is a part of a session message that is too large for one command. The fragments are sent
+// in one event and along one path, so no other message of their sender comes between them.
 type fragment struct {
 	Offset int    `json:"offset,omitempty"`
 	Text   []byte `json:"text"`
 	Last   bool   `json:"last,omitempty"`
 }
 
-// fragments are the beginnings of the notes that are arriving, by their senders.
-type fragments map[message.BrokerID][]byte
-
 func (t *table) sendFragments(to roaming.Route, text []byte) {
 	offset := 0
 	for piece := range slices.Chunk(text, fragmentBytes) {
 		f := &fragment{Offset: offset, Text: piece, Last: offset+len(piece) == len(text)}
-		t.network.Send(to, note{Fragment: f}.encode())
+		t.network.Send(to, sessionMessage{Fragment: f}.encode())
 		offset += len(piece)
 	}
 }
 
-// onFragment returns the note that a fragment completes, or nil. A note that lacks a piece is lost,
-// like any note on a link that breaks.
+// onFragment returns the session message that a fragment completes, or nil. A message that lacks a
+// fragment is lost, like any session message on a link that breaks.
 func (t *table) onFragment(f *fragment, from message.BrokerID) []byte {
 	text := t.fragments[from]
 	delete(t.fragments, from)

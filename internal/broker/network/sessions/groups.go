@@ -12,8 +12,8 @@ import (
 // group is the sessions that have one shared subscription.
 type group struct {
 	members int
-	// reads has the names and patterns that the members receive. With a right by {user}, each member
-	// has its own.
+	// reads has the names and patterns that the members receive. With a permission by {user}, each
+	// member has its own.
 	reads   map[string]*groupRead
 	index   nameindex.Index[*groupRead]
 	found   []*groupRead // the buffer for lookups in index

@@ -30,7 +30,7 @@ const (
 	// maxEnded is the front's limit of subscriptions.
 	maxEnded = 100_000
 	// maxUnknownEnded is the limit for filters that this broker has no subscription of. A client needs
-	// no right to unsubscribe those.
+	// no permission to unsubscribe those.
 	maxUnknownEnded = 1000
 )
 
@@ -41,9 +41,9 @@ type history struct {
 	ended      map[string]roaming.ConnectTime // by filter; see recordEnd
 	unfinished map[unfinished]bool
 	asking     loop.Timer // see askLater
-	// marked has the messages that a copy of a subscriber's subscription has marked as redelivered.
-	// Another copy may reach the subscriber first. hasOwnMarks means that marked has all those of this
-	// broker's copy.
+	// marked has the messages that have the redelivered flag in any copy of a subscriber's
+	// subscription, because another copy may deliver them first. hasOwnMarks means that marked
+	// includes all such messages of this broker's copy.
 	marked      audit.Digest
 	hasOwnMarks bool
 }
@@ -98,7 +98,7 @@ func (h *history) add(filter string, id *message.MessageID, topic message.Destin
 	}
 }
 
-// repeats reports whether a device has had a message that is about to be sent to it.
+// repeats reports whether a device has already received a message that is about to be sent to it.
 func (h *history) repeats(filter string, id *message.MessageID, topic message.Destination) bool {
 	if !h.s.header.Unsettled {
 		return false
@@ -123,7 +123,7 @@ func historyRecordKey(filter string, n int) string {
 	return historyKey + strconv.Itoa(n) + "/" + filter
 }
 
-// appendRun stores a run that has changed.
+// appendRun stores a run of acknowledged messages (see audit.Digest) that has changed.
 func (h *history) appendRun(filter string, c *consumed, run []byte) {
 	s := h.s
 	if !s.Stored() {
@@ -144,7 +144,7 @@ func (h *history) appendRun(filter string, c *consumed, run []byte) {
 	s.t.journal.PutRecord(s.key+historyRecordKey(filter, c.records-1), value, nil)
 }
 
-// save writes the histories that have changed otherwise than by add.
+// save rewrites the records of each filter whose history is marked as unsaved.
 func (h *history) save() {
 	s := h.s
 	for _, filter := range slices.Sorted(maps.Keys(h.consumed)) {
@@ -170,7 +170,8 @@ func (h *history) erase(filter string, c *consumed) {
 	c.open = nil
 }
 
-// forget is for a subscription that has ended.
+// forget deletes the record of what the client has acknowledged under a filter. Call it when that
+// subscription ends.
 func (h *history) forget(filter string) {
 	if c := h.consumed[filter]; c != nil {
 		h.erase(filter, c)
@@ -178,7 +179,8 @@ func (h *history) forget(filter string) {
 	}
 }
 
-// forgetUnfinished is for a filter whose consumer has closed. Its messages may be sent again.
+// forgetUnfinished lets a filter's unacknowledged messages be sent again. Call it when the filter's
+// consumer has closed.
 func (h *history) forgetUnfinished(filter string) {
 	maps.DeleteFunc(h.unfinished, func(u unfinished, _ bool) bool { return u.filter == filter })
 }
@@ -198,48 +200,49 @@ func (h *history) merge(byFilter map[string][2][]byte) {
 	}
 }
 
-// recordEnd records that the client has unsubscribed a filter during the connection with a stamp.
-// That ends the filter's subscriptions of earlier connections, on whichever broker they are.
-func (h *history) recordEnd(filter string, stamp roaming.ConnectTime) {
+// recordEnd records that the client has unsubscribed a filter during the connection made at a given
+// time. That ends the filter's subscriptions of earlier connections, on whichever broker they are.
+func (h *history) recordEnd(filter string, at roaming.ConnectTime) {
 	before, known := h.ended[filter]
-	if stamp <= before || (!known && len(h.ended) >= maxEnded) {
+	if at <= before || (!known && len(h.ended) >= maxEnded) {
 		return
 	}
 	if h.ended == nil {
 		h.ended = map[string]roaming.ConnectTime{}
 	}
-	h.ended[filter] = stamp
-	h.s.put(endedKey+filter, stamp)
+	h.ended[filter] = at
+	h.s.put(endedKey+filter, at)
 }
 
 // mergeEnded applies the unsubscribes that other brokers have seen. It then takes the subscriptions
-// that have ended out of the offers.
-func (h *history) mergeEnded(offers ...*offer) {
-	for _, o := range offers {
-		for _, filter := range slices.Sorted(maps.Keys(o.Ended)) {
-			h.recordEnd(filter, o.Ended[filter])
+// that have ended out of the session states.
+func (h *history) mergeEnded(states ...*sessionState) {
+	for _, st := range states {
+		for _, filter := range slices.Sorted(maps.Keys(st.Ended)) {
+			h.recordEnd(filter, st.Ended[filter])
 			if sub := h.s.subscriptions[filter]; sub != nil && h.hasEnded(sub) {
-				h.s.revoke(sub, h.isSubscribedAgain(filter, offers))
+				h.s.revoke(sub, h.isSubscribedAgain(filter, states))
 			}
 		}
 	}
-	for _, o := range offers {
-		o.Subscriptions = slices.DeleteFunc(o.Subscriptions, h.hasEnded)
+	for _, st := range states {
+		st.Subscriptions = slices.DeleteFunc(st.Subscriptions, h.hasEnded)
 	}
 }
 
 func (h *history) hasEnded(sub *Subscription) bool { return sub.ConnectTime < h.ended[sub.Filter] }
 
-// isSubscribedAgain reports whether an offer has a subscription that began after the filter's end.
-func (h *history) isSubscribedAgain(filter string, offers []*offer) bool {
-	return slices.ContainsFunc(offers, func(o *offer) bool {
-		return slices.ContainsFunc(o.Subscriptions, func(sub *Subscription) bool {
+// isSubscribedAgain reports whether a session state has a subscription that began after the
+// filter's end.
+func (h *history) isSubscribedAgain(filter string, states []*sessionState) bool {
+	return slices.ContainsFunc(states, func(st *sessionState) bool {
+		return slices.ContainsFunc(st.Subscriptions, func(sub *Subscription) bool {
 			return sub.Filter == filter && !h.hasEnded(sub)
 		})
 	})
 }
 
-// forgetEnded forgets the unsubscribes of the connections before a stamp.
+// forgetEnded forgets the unsubscribes of the connections that were made before a given time.
 func (h *history) forgetEnded(before roaming.ConnectTime) {
 	for _, filter := range slices.Sorted(maps.Keys(h.ended)) {
 		if h.ended[filter] < before {
@@ -262,8 +265,8 @@ func (h *history) unsettle() {
 	h.askLater()
 }
 
-// startGeneration forgets what is older than the last generation. A device that never stays long
-// enough to settle would otherwise collect its history for ever.
+// startGeneration forgets the older half of the history, and begins a new half. A device that never
+// stays long enough to settle would otherwise collect its history for ever.
 func (h *history) startGeneration() {
 	s := h.s
 	h.forgetEnded(s.header.Generation)
@@ -298,7 +301,6 @@ func (h *history) settle() {
 	s.header.Generation = 0
 }
 
-// restoreConsumed reads a record that appendRun or save has written. key has no prefix.
 func (h *history) restoreConsumed(key string, value []byte) error {
 	number, filter, _ := strings.Cut(key, "/")
 	n, err := strconv.ParseUint(number, 10, 24)
@@ -311,15 +313,14 @@ func (h *history) restoreConsumed(key string, value []byte) error {
 	return nil
 }
 
-// restoreEnded reads a record that recordEnd has written.
 func (h *history) restoreEnded(filter string, value []byte) error {
-	var stamp roaming.ConnectTime
-	if json.Unmarshal(value, &stamp) != nil {
+	var at roaming.ConnectTime
+	if json.Unmarshal(value, &at) != nil {
 		return errMalformed
 	}
 	if h.ended == nil {
 		h.ended = map[string]roaming.ConnectTime{}
 	}
-	h.ended[filter] = stamp
+	h.ended[filter] = at
 	return nil
 }

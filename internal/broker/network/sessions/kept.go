@@ -18,16 +18,16 @@ import (
 // subscription's broker c is absent, a is its neighbour, and the subscriber comes to b:
 //
 //	b -> all  claim
-//	a -> b    kept        an offer that changes nothing on a
+//	a -> b    kept        a session state made from the listing; nothing changes on a
 //	b -> a    pull(Only)  a copies the messages into a part, of a session that has left
 //
 // The rest is an ordinary move. b pulls only when a knows the new subscription, so b gets each of
 // a's messages either from that part or directly. A neighbour that loses its link after the claim
 // looks for the successor itself, as a session that has left does.
 
-// standInStamp is the stamp of a session of Subscribers that exists only to hand kept messages
-// over. It is above someStamp, and below that of any connection.
-const standInStamp roaming.ConnectTime = 2
+// standInTime is the connect time of a stand-in of Subscribers (see table.standIn). It is above
+// someTime, and below that of any connection.
+const standInTime roaming.ConnectTime = 2
 
 // backlog is the messages that this broker keeps for one subscription of an absent neighbour.
 type backlog struct {
@@ -58,9 +58,9 @@ func (d *directory) keptOfAnyLogin(clientID string) (all []*listing) {
 	return all
 }
 
-// isKept reports whether a listing's messages wait here, and are offered to its successor.
+// isKept reports whether a listing's messages wait here, and a successor can get them.
 func (d *directory) isKept(l *listing) bool {
-	return d.isOffered(l) && (l.Forgotten || d.isAbsent(l.peer)) && d.hasBacklog(l)
+	return d.canAnswerClaim(l) && (l.Forgotten || d.isAbsent(l.peer)) && d.hasBacklog(l)
 }
 
 // hasBacklog reports whether this broker keeps messages for a listing that no successor has taken.
@@ -68,14 +68,14 @@ func (d *directory) hasBacklog(l *listing) bool {
 	return !l.Taken && d.isListed(l) && len(d.keptFor(l)) > 0
 }
 
-// isOffered reports whether a listing says enough for an offer to a claim. A subscriber's claim
-// names its subscription, but the connect of a device names no filter; see failover.go.
-func (d *directory) isOffered(l *listing) bool {
+// canAnswerClaim reports whether a listing says enough to answer a claim with a session state. A
+// subscriber's claim names its subscription, but a device's names no filter; see failover.go.
+func (d *directory) canAnswerClaim(l *listing) bool {
 	return !d.t.isMQTT() || (d.t.outlivesBrokers() && l.Device.Filter != "")
 }
 
-// bySession divides listings into those that make one offer: the filters that a session has had on
-// one neighbour, with one stamp.
+// bySession groups the listings that form one session state: the filters that a session has had on
+// one neighbour, with one connect time.
 func bySession(listings []*listing) (sessions [][]*listing) {
 	type key struct {
 		clientID, login string
@@ -96,15 +96,14 @@ func bySession(listings []*listing) (sessions [][]*listing) {
 	return sessions
 }
 
-// isBeingCopied reports whether a part is getting the listing's messages.
 func (l *listing) isBeingCopied() bool { return l.copy != nil && !l.copy.Dest.Gone }
 
-// source returns the name that the listing's messages have as a source on a broker.
+// source returns the source that stands for the listing's kept messages on a broker.
 func (l *listing) source(on message.BrokerID) source {
-	return source{Broker: on, ConnectTime: max(l.ConnectTime, someStamp), Kept: true}
+	return source{Broker: on, ConnectTime: max(l.ConnectTime, someTime), Kept: true}
 }
 
-// subscription returns what the listing stands for, or nil if its neighbour has not said that.
+// subscription returns the listed subscription, or nil if the listing has only its topic.
 func (l *listing) subscription() *Subscription {
 	if l.Subscribed == 0 {
 		return nil
@@ -116,11 +115,11 @@ func (l *listing) subscription() *Subscription {
 		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, ConnectTime: l.Subscribed}
 }
 
-// keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic. The
-// offer then assumes wanted, the subscription that the client asks for. The result is nil if wanted
-// is nil too, or is for another topic.
-func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
-	o := t.newKeptOffer(listings[0])
+// keptState builds a session state from an element of bySession. A neighbour before 0.6.0 lists
+// only the topic. The state then assumes wanted, the subscription that the client asks for. The
+// result is nil if wanted is nil too, or is for another topic.
+func (t *table) keptState(listings []*listing, wanted *Subscription) *sessionState {
+	st := t.newKeptState(listings[0])
 	for _, l := range listings {
 		sub := l.subscription()
 		if sub == nil && wanted != nil && wanted.Topic == l.Topic {
@@ -130,53 +129,53 @@ func (t *table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 		if sub == nil {
 			return nil
 		}
-		o.addBacklog(l, sub)
+		st.addBacklog(l, sub)
 	}
-	return o
+	return st
 }
 
-// newKeptOffer returns an offer for the session of a listing, still without subscriptions.
-func (t *table) newKeptOffer(l *listing) *offer {
-	o := &offer{ConnectTime: l.ConnectTime, Taken: l.Left, User: l.User,
+// newKeptState returns the state of a listing's session, still without subscriptions.
+func (t *table) newKeptState(l *listing) *sessionState {
+	st := &sessionState{ConnectTime: l.ConnectTime, Taken: l.Left, User: l.User,
 		Sources: []source{l.source(t.rt.ID)}}
 	if t.isMQTT() {
-		o.Born = min(l.Device.Born, l.ConnectTime)
-		o.Expiry = l.Device.Expiry
-		o.Owners = map[string]string{}
-		o.Partial = true
-		return o
+		st.Born = min(l.Device.Born, l.ConnectTime)
+		st.Expiry = l.Device.Expiry
+		st.Owners = map[string]string{}
+		st.Partial = true
+		return st
 	}
-	o.Expiry = Never
-	o.Owner = l.Owner
-	o.Marks = true
-	o.Lost = t.directory.sinceLost(l.peer)
+	st.Expiry = Never
+	st.Owner = l.Owner
+	st.Marks = true
+	st.Lost = t.directory.sinceLost(l.peer)
 	if !l.Forgotten {
-		o.For = l.peer
+		st.For = l.peer
 	}
-	return o
+	return st
 }
 
-// addBacklog adds the subscription that a listing's messages belong to.
-func (o *offer) addBacklog(l *listing, sub *Subscription) {
-	o.Subscriptions = append(o.Subscriptions, sub)
-	o.backlogs = append(o.backlogs, backlog{l, sub})
-	if o.Owners != nil && l.Owner != "" {
-		o.Owners[sub.Filter] = l.Owner
+func (st *sessionState) addBacklog(l *listing, sub *Subscription) {
+	st.Subscriptions = append(st.Subscriptions, sub)
+	st.backlogs = append(st.backlogs, backlog{l, sub})
+	if st.Owners != nil && l.Owner != "" {
+		st.Owners[sub.Filter] = l.Owner
 	}
 }
 
-// ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.
-func (t *table) ownKeptOffers(cl *claim) (all []*offer) {
+// ownKeptStates returns what this broker keeps for the session of a claim that it has made itself.
+func (t *table) ownKeptStates(cl *claim) (all []*sessionState) {
 	for _, listings := range bySession(t.directory.keptListings(cl.ClientID, cl.Login)) {
-		if o := t.keptOffer(listings, cl.wanted); o != nil {
-			all = append(all, o)
+		if st := t.keptState(listings, cl.wanted); st != nil {
+			all = append(all, st)
 		}
 	}
 	return all
 }
 
-// offerKept answers the claim of a later connection than those of the absent neighbours.
-func (t *table) offerKept(c *roaming.Claim, to roaming.Route) {
+// sendKept tells a claim's broker of the messages that are kept here for the session, if the claim
+// is later than the absent neighbour's listing.
+func (t *table) sendKept(c *roaming.Claim, to roaming.Route) {
 	if !t.outlivesBrokers() || c.State == roaming.Left || t.takesNoPart() {
 		return
 	}
@@ -184,43 +183,43 @@ func (t *table) offerKept(c *roaming.Claim, to roaming.Route) {
 	isCarried := func(sub *Subscription) bool { return t.network.Carries(to.Path[0], sub.topic()) }
 	for _, listings := range bySession(t.directory.keptListings(c.ClientID, c.Login)) {
 		l := listings[0]
-		o := t.keptOffer(listings, nil)
-		// The neighbour itself may be reachable by a detour, which its messages take too.
-		if o == nil || to.Broker() == l.peer || !o.isReadableBy(to) {
+		st := t.keptState(listings, nil)
+		// The neighbour itself may be reachable by a detour. Its kept messages then take that detour too.
+		if st == nil || to.Broker() == l.peer || !st.isReadableBy(to) {
 			continue
 		}
-		if c.ConnectTime > l.ConnectTime && slices.ContainsFunc(o.Subscriptions, isCarried) {
-			t.send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o})
-		} else if t.isMQTT() && c.State == roaming.Connecting { // the stamp that it has to outbid
+		if c.ConnectTime > l.ConnectTime && slices.ContainsFunc(st.Subscriptions, isCarried) {
+			t.send(to, sessionMessage{ClientID: c.ClientID, Login: c.Login, Kept: st})
+		} else if t.isMQTT() && c.State == roaming.Connecting { // the connect time that it has to outbid
 			t.network.Answer(to, roaming.Claim{ClientID: c.ClientID, Login: c.Login,
 				State: roaming.Left, ConnectTime: l.ConnectTime})
 		}
 	}
 }
 
-// seekSuccessors is for a neighbour that has become absent. Its subscribers may be elsewhere
-// already.
+// seekSuccessors claims the sessions of a neighbour that has become absent, because their
+// subscribers may be on other brokers already.
 func (t *table) seekSuccessors(peer message.BrokerID) {
 	var asked []string
 	for _, listings := range bySession(t.directory.listingsOf(peer)) {
 		l := listings[0]
-		if !t.directory.isOffered(l) || t.isOccupied(l.ClientID, l.Login) {
+		if !t.directory.canAnswerClaim(l) || t.isOccupied(l.ClientID, l.Login) {
 			continue
 		}
 		s := t.byClientID[l.ClientID]
 		if s == nil || s.header.left() || s.header.ConnectTime <= l.ConnectTime {
 			asked = append(asked, l.ClientID)
-		} else if o := t.keptOffer(listings, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
-			s.onLateKept(o)
+		} else if st := t.keptState(listings, nil); st != nil && !l.Taken && t.claims[l.ClientID] == nil {
+			s.onLateKept(st)
 		}
 	}
 	t.network.Announce(asked)
 }
 
-// onLateKept handles an offer of kept messages that comes after the claim.
-func (s *session) onLateKept(o *offer) {
-	if o.ConnectTime < s.header.ConnectTime && s.accepts(o) {
-		s.client.acceptKept(o)
+// onLateKept handles a session state with kept messages that arrives after the claim.
+func (s *session) onLateKept(st *sessionState) {
+	if st.ConnectTime < s.header.ConnectTime && s.accepts(st) {
+		s.client.acceptKept(st)
 	}
 }
 
@@ -250,30 +249,30 @@ func (s *session) putKeptFirst() {
 	})
 }
 
-// takeKept makes kept messages sources of a session that has not left. An offer without a
-// subscription is for one that the client has ended or replaced.
-func (s *session) takeKept(kept []*offer) {
+// takeKept makes kept messages sources of a session that has not left. A state without a
+// subscription stands for one that the client has ended or replaced.
+func (s *session) takeKept(kept []*sessionState) {
 	if len(kept) == 0 {
 		return
 	}
 	h := &s.header
 	s.arrive()
-	for _, o := range kept {
-		hasPlace := len(o.Subscriptions) > 0 && s.placeKept(o)
+	for _, st := range kept {
+		hasPlace := len(st.Subscriptions) > 0 && s.placeKept(st)
 		var wanted []backlog
-		for _, b := range o.backlogs {
+		for _, b := range st.backlogs {
 			switch {
 			case !s.t.directory.hasBacklog(b.listing): // it has been taken or given up already
-			case slices.Contains(o.Subscriptions, b.sub) && s.continues(b.sub):
-				// The caller has removed from the offer each subscription that the client has replaced.
+			case slices.Contains(st.Subscriptions, b.sub) && s.continues(b.sub):
+				// The caller has removed from the state each subscription that the client has replaced.
 				wanted = append(wanted, b)
 			default:
 				s.t.directory.setTaken(b.listing)
 			}
 		}
 		s.copyKept(wanted)
-		if len(wanted) > 0 && !hasPlace && !slices.Contains(h.Sources, o.Sources[0]) {
-			h.Sources = append(h.Sources, o.Sources[0])
+		if len(wanted) > 0 && !hasPlace && !slices.Contains(h.Sources, st.Sources[0]) {
+			h.Sources = append(h.Sources, st.Sources[0])
 		}
 	}
 	h.HasRepeats = true // another copy of the session may have the same messages
@@ -282,42 +281,42 @@ func (s *session) takeKept(kept []*offer) {
 	s.resumeArrival(kept)
 }
 
-// placeKept puts the kept sources of an offer before the live part, and reports whether that was
+// placeKept puts the kept sources of a state before the live part, and reports whether that was
 // still possible.
-func (s *session) placeKept(o *offer) bool {
+func (s *session) placeKept(st *sessionState) bool {
 	a, h := s.arrival, &s.header
 	live := slices.Index(h.Sources, s.t.liveSource())
 	if a == nil || !a.keptFirst || live < 0 || (live == 0 && a.active) {
 		return false
 	}
-	for _, x := range o.Sources {
+	for _, x := range st.Sources {
 		if x.Kept && !slices.Contains(h.Sources, x) && len(h.Sources) < maxSources {
 			h.Sources = slices.Insert(h.Sources, live, x)
 			live++
 		}
 	}
-	return slices.Contains(h.Sources, o.Sources[0])
+	return slices.Contains(h.Sources, st.Sources[0])
 }
 
 // onKeptPull prepares the kept messages that a pull asks for. It returns the session that has them,
-// which is nil if this broker has neither those nor a session.
-func (t *table) onKeptPull(n *note, from roaming.Route) *session {
-	p := n.Pull
-	for _, listings := range bySession(t.directory.keptListings(n.ClientID, n.Login)) {
-		s := t.byClientID[n.ClientID]
+// or nil if this broker has neither kept messages nor a session.
+func (t *table) onKeptPull(m *sessionMessage, from roaming.Route) *session {
+	p := m.Pull
+	for _, listings := range bySession(t.directory.keptListings(m.ClientID, m.Login)) {
+		s := t.byClientID[m.ClientID]
 		// The subscriber has moved again since the pull, perhaps to this broker.
-		hasMovedOn := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.ConnectTime)
-		if hasMovedOn || t.isOccupied(n.ClientID, n.Login) {
+		hasMovedOn := t.claims[m.ClientID] != nil || (s != nil && s.header.Follows != p.ConnectTime)
+		if hasMovedOn || t.isOccupied(m.ClientID, m.Login) {
 			continue
 		}
 		if asked := t.applyPull(p, listings, from); len(asked) > 0 {
 			t.standIn(asked, p.ConnectTime)
 		}
 	}
-	s := t.sessionFor(n.ClientID, n.Login, from)
+	s := t.sessionFor(m.ClientID, m.Login, from)
 	if s == nil && p.Only != nil && p.Only.Kept { // they go through the neighbour after all
-		done := &progress{Number: p.Number, Done: true}
-		t.network.Send(from, note{ClientID: n.ClientID, Login: n.Login, Progress: done}.encode())
+		t.network.Send(from, sessionMessage{ClientID: m.ClientID, Login: m.Login,
+			Progress: &progress{Number: p.Number, Done: true}}.encode())
 	}
 	return s
 }
@@ -346,7 +345,7 @@ func (t *table) applyPull(p *pull, listings []*listing, from roaming.Route) (ask
 }
 
 // reaches reports whether this broker sends the messages of a listing to another broker without
-// passing its neighbour. A connector's destination lists may leave only the way through that.
+// passing the listing's neighbour. A connector's destination lists may allow no other path.
 func (t *table) reaches(to roaming.Route, l *listing) bool {
 	kept := t.directory.keptFor(l)
 	return slices.ContainsFunc(t.networkDurablesOn(l.Topic), func(d *dest.Durable) bool {
@@ -366,7 +365,8 @@ func (t *table) reaches(to roaming.Route, l *listing) bool {
 }
 
 // standIn copies the kept messages of an element of bySession into a session that has left, and
-// returns that session. follows is the stamp of the successor, if the session is new.
+// returns that session. If there is none, it creates a stand-in: a session that exists only to hand
+// these messages over. follows is then the connect time of the successor.
 func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *session {
 	s := t.byClientID[listings[0].ClientID]
 	isNew := s == nil
@@ -395,7 +395,7 @@ func (s *session) adoptBacklog(b backlog) *Subscription {
 	return sub
 }
 
-// continueOwner gives a subscription and its parts an encoded owner.
+// continueOwner sets the access.Owner, which is given encoded, of a subscription and its parts.
 func (s *session) continueOwner(sub *Subscription, owner string) {
 	all, _ := s.durablesOf(sub)
 	for _, d := range all {
@@ -455,7 +455,7 @@ func (s *session) fillCopy(l *listing) {
 	to.CopyBacklog(k)
 }
 
-// sinceLost returns how long ago a neighbour can last have got a message through this broker.
+// sinceLost returns the time since a neighbour could last receive a message through this broker.
 func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
 	p := d.peer(peer)
 	since := time.Duration(d.t.rt.Wall()-p.Lost) * time.Millisecond

@@ -18,7 +18,7 @@ import (
 //   - Listings lack its other filters and its packet ids. A session that is rebuilt from them is
 //     partial, so its device hears that no session is present, and subscribes again.
 //   - A connect does not say which filters the device wants, and a listing may be outdated. Such a
-//     filter is presumed until the device repeats it.
+//     filter has Subscription.Presumed until the device repeats it.
 //   - It expires. Neighbours do not know since when it is offline, so they count from the adoption.
 
 // deviceHolds is the part of holds that only an MQTT session has. The fields are as in Subscription
@@ -51,8 +51,8 @@ func (h *holds) validForDevice() bool {
 	return hasFilter && isOwnOrShared && d.QoS <= 2 && d.Expiry > 0 && h.Subscribed != 0
 }
 
-// outdatesListing reports whether the neighbours must hear of a repeated subscribe. Its stamp
-// matters only if another copy of the session may have an unsubscribe.
+// outdatesListing reports whether the neighbours must hear of a repeated subscribe. Its connect
+// time matters only if another copy of the session may have an unsubscribe.
 func (s *session) outdatesListing(old, sub *Subscription) bool {
 	hasOtherOptions := s.deviceHolds(old) != s.deviceHolds(sub) || old.NoLocal != sub.NoLocal
 	return hasOtherOptions || (s.header.Unsettled && old.ConnectTime != sub.ConnectTime)
@@ -69,7 +69,7 @@ func (l *listing) deviceSubscription() *Subscription {
 func (s *Device) standIn(backlogs []backlog, isNew bool) {
 	if h, first := &s.header, backlogs[0].listing; isNew {
 		h.Login = first.Login
-		h.ConnectTime = max(first.ConnectTime, standInStamp) // only a later clean start may end it
+		h.ConnectTime = max(first.ConnectTime, standInTime) // only a later clean start may end it
 		h.Expiry = first.Device.Expiry
 		h.OfflineSince = s.t.rt.Wall()
 		h.Partial = true
@@ -100,19 +100,20 @@ func (s *Device) prepareCopy(l *listing, _ *dest.Kept) {
 	}
 }
 
-// connect is takeState for a connect, which also gets the kept messages.
+// connect takes over the states and the kept messages that a connect's claim has collected. It
+// returns the Session Present flag.
 func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 	h := &s.header
 	before := *h
 	if s.t.outlivesBrokers() && !cl.pinned {
-		cl.kept = append(s.t.ownKeptOffers(cl), cl.kept...)
+		cl.kept = append(s.t.ownKeptStates(cl), cl.kept...)
 	}
 	present = s.succeed(cl, resumed)
 	if resumed && (h.Login != before.Login || h.Expiry != before.Expiry) {
 		s.announceChange()
 	}
 	if s.t.outlivesBrokers() && len(s.subscriptions) > 0 {
-		s.t.directory.noteStamp(h.ConnectTime)
+		s.t.directory.noteTime(h.ConnectTime)
 	}
 	if h.Partial {
 		present = false
@@ -123,7 +124,7 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 	return present
 }
 
-// succeed makes the session the successor of a claim's offers, and of its kept messages.
+// succeed makes the session the successor of a claim's session states and kept messages.
 func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 	if len(cl.kept) == 0 {
 		return s.takeState(cl, resumed)
@@ -136,11 +137,11 @@ func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 		return present
 	}
 	known = max(known, h.Merged)
-	kept := slices.DeleteFunc(cl.kept, func(o *offer) bool { return !s.accepts(o) })
-	for _, o := range kept {
-		if o.ConnectTime > known && o.ConnectTime >= h.Born { // the latest state is out of reach
+	kept := slices.DeleteFunc(cl.kept, func(st *sessionState) bool { return !s.accepts(st) })
+	for _, st := range kept {
+		if st.ConnectTime > known && st.ConnectTime >= h.Born { // the latest state is out of reach
 			h.Partial = true
-			h.Expiry = max(h.Expiry, o.Expiry) // as in inherit
+			h.Expiry = max(h.Expiry, st.Expiry) // as in inherit
 		}
 	}
 	arrived := slices.DeleteFunc(s.durableSubscriptions(), func(sub *Subscription) bool {
@@ -150,8 +151,8 @@ func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 	return present
 }
 
-func (s *Device) acceptKept(o *offer) {
-	for _, sub := range s.takeKeptFilters([]*offer{o}, false) {
+func (s *Device) acceptKept(st *sessionState) {
+	for _, sub := range s.takeKeptFilters([]*sessionState{st}, false) {
 		if s.conn != nil {
 			s.front.Added(sub)
 		} else {
@@ -160,18 +161,18 @@ func (s *Device) acceptKept(o *offer) {
 	}
 }
 
-// takeKeptFilters is takeKept for an MQTT session. It returns the subscriptions that it has added.
-// hasNew says that others have only just come to this broker.
-func (s *Device) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscription) {
+// takeKeptFilters is takeKept for an MQTT session. It returns the added subscriptions. hasNew says
+// that other subscriptions have only just come to this broker.
+func (s *Device) takeKeptFilters(kept []*sessionState, hasNew bool) (added []*Subscription) {
 	h := &s.header
 	s.t.directory.dropEnded(new(s.claim()), roaming.Route{})
-	kept = slices.DeleteFunc(kept, func(o *offer) bool { return o.ConnectTime < h.Born })
+	kept = slices.DeleteFunc(kept, func(st *sessionState) bool { return st.ConnectTime < h.Born })
 	if len(kept) == 0 {
 		return nil
 	}
 	s.history.mergeEnded(kept...)
-	for _, o := range kept {
-		added = append(added, s.addKeptFilters(o)...)
+	for _, st := range kept {
+		added = append(added, s.addKeptFilters(st)...)
 	}
 	if len(added) > 0 {
 		s.putLiveLast()
@@ -183,43 +184,44 @@ func (s *Device) takeKeptFilters(kept []*offer, hasNew bool) (added []*Subscript
 	return added
 }
 
-// addKeptFilters adds the subscriptions of a kept offer that the session lacks, with live parts.
-func (s *Device) addKeptFilters(o *offer) (added []*Subscription) {
+// addKeptFilters adds the subscriptions of a kept state that the session lacks, with live parts.
+func (s *Device) addKeptFilters(st *sessionState) (added []*Subscription) {
 	h := &s.header
-	// The session descends from that connection, so the client has unsubscribed whatever it lacks.
-	if o.ConnectTime <= h.Merged && (o.Taken || !h.Adopted || !h.Partial) {
+	// This session has merged that one, so the client has unsubscribed any filter that is missing
+	// here.
+	if st.ConnectTime <= h.Merged && (st.Taken || !h.Adopted || !h.Partial) {
 		return nil
 	}
-	for _, sub := range o.Subscriptions {
+	for _, sub := range st.Subscriptions {
 		if s.subscriptions[sub.Filter] != nil {
 			continue
 		}
 		if s.conn != nil {
-			sub.Presumed = o.ConnectTime
+			sub.Presumed = st.ConnectTime
 		}
 		if sub = s.adopt(sub); sub.ownsDurable() {
 			s.makeRoom(sub, h.ConnectTime)
 			sub = s.subscriptions[sub.Filter]
 		}
 		if s.rights == nil {
-			s.continueOwner(sub, o.Owners[sub.Filter])
-			s.announceOwner(sub, o.Owners[sub.Filter])
+			s.continueOwner(sub, st.Owners[sub.Filter])
+			s.announceOwner(sub, st.Owners[sub.Filter])
 		}
 		added = append(added, sub)
 	}
 	return added
 }
 
-func (s *Device) completeYield(o *offer) bool {
+func (s *Device) completeYield(st *sessionState) bool {
 	h := &s.header
 	if h.Expiry == 0 || !s.roams() || h.Provisional {
 		return false
 	}
-	o.Born = h.Born
-	o.User = h.User
-	o.Owners = s.encodedOwners()
-	o.Offline = time.Duration(max(0, s.t.rt.Wall()-h.OfflineSince)) * time.Millisecond
-	for _, sub := range o.Subscriptions {
+	st.Born = h.Born
+	st.User = h.User
+	st.Owners = s.encodedOwners()
+	st.Offline = time.Duration(max(0, s.t.rt.Wall()-h.OfflineSince)) * time.Millisecond
+	for _, sub := range st.Subscriptions {
 		sub.Reads = s.subscriptions[sub.Filter].Reads
 		sub.KeepQueue = s.subscriptions[sub.Filter].KeepQueue
 	}
@@ -252,7 +254,7 @@ func (s *Device) advertise(sub *Subscription) {
 	}
 }
 
-func (s *Device) adoptOffline(cl *claim, latest *offer, resumed bool) {
+func (s *Device) adoptOffline(cl *claim, latest *sessionState, resumed bool) {
 	h := &s.header
 	owners := s.encodedOwners()
 	maps.Copy(owners, latest.Owners)
@@ -262,11 +264,11 @@ func (s *Device) adoptOffline(cl *claim, latest *offer, resumed bool) {
 	h.Partial = latest.Partial
 	s.SetExpiry(latest.Expiry)
 	s.succeed(cl, resumed)
-	for _, offered := range latest.Subscriptions {
-		if sub := s.subscriptions[offered.Filter]; sub != nil && !sub.ownsDurable() {
+	for _, received := range latest.Subscriptions {
+		if sub := s.subscriptions[received.Filter]; sub != nil && !sub.ownsDurable() {
 			sub = new(*sub)
-			sub.Reads = offered.Reads
-			sub.KeepQueue = offered.KeepQueue
+			sub.Reads = received.Reads
+			sub.KeepQueue = received.KeepQueue
 			s.store(sub)
 		}
 	}

@@ -27,7 +27,7 @@ const (
 	dropDelay = 3 * time.Second
 	// reviewDelay collects the changes of many listings, because a review reads all of a neighbour's.
 	reviewDelay = 200 * time.Millisecond
-	// allSpare is a time before the arrival of any message, for dest.Durable.SetSpareAfter.
+	// allSpare is a time before the arrival of any message, so SetSpareAfter makes all of them spare.
 	allSpare = 1
 )
 
@@ -40,7 +40,7 @@ const (
 	needsAll
 )
 
-// spareReview is the state of the directory's reviews.
+// spareReview schedules the calls of reviewSpares.
 type spareReview struct {
 	due   map[message.BrokerID]bool // the neighbours of the next review
 	timer loop.Timer                // set while one waits for reviewDelay
@@ -49,7 +49,7 @@ type spareReview struct {
 	withSpares map[message.BrokerID]bool
 }
 
-// holdDrops stops the dropping for dropDelay.
+// holdDrops keeps spare copies from being dropped for dropDelay.
 func (d *directory) holdDrops() {
 	if !d.t.outlivesBrokers() {
 		return
@@ -75,14 +75,14 @@ func (d *directory) stopDrops(peer message.BrokerID) {
 	}
 }
 
-// reviewSoon is for a neighbour whose link or state has changed.
+// reviewSoon schedules reviewSpares at once, after a change of a neighbour's link or state.
 func (d *directory) reviewSoon(peer message.BrokerID) {
 	if d.markDue(peer) {
 		d.t.rt.Soon(d.reviewDue)
 	}
 }
 
-// reviewLater is for a neighbour of which some listings have changed.
+// reviewLater schedules reviewSpares after reviewDelay, when a neighbour's listings have changed.
 func (d *directory) reviewLater(peer message.BrokerID) {
 	if r := &d.review; d.markDue(peer) && r.timer == nil {
 		r.timer = d.t.rt.After(reviewDelay, func() {
@@ -227,7 +227,6 @@ func (d *directory) listingsByTopic(peer message.BrokerID) map[message.Destinati
 	return all
 }
 
-// subscriberOf returns the durable subscription of a listing.
 func (d *directory) subscriberOf(l *listing) network.DurableKey {
 	if l.Group != "" {
 		return network.DurableKey{ClientID: message.SharedClientID, Name: l.Group}
@@ -269,8 +268,8 @@ func (d *directory) needOf(l *listing) need {
 	return needsAll
 }
 
-// needOfOverlapping considers all subscriptions toward one peer that share topics with kept,
-// because only one of them stores each message.
+// needOfOverlapping returns the highest need of the network durable subscriptions toward kept's
+// peer that share topics with kept, because only one of them stores each message.
 func (d *directory) needOfOverlapping(kept *dest.Durable, needs map[*dest.Durable]need) need {
 	highest := needsNothing
 	for _, other := range d.t.dests.NetworkDurablesOn(kept.Dest.Name) {
@@ -325,7 +324,7 @@ func (d *directory) setTaken(l *listing) {
 	l.copy = nil
 	switch {
 	case !d.isListed(l):
-	case !d.isOffered(l): // the originals go to the neighbour, and serve each later session here
+	case !d.canAnswerClaim(l): // the originals go to the neighbour, and serve each later session here
 	case l.Forgotten:
 		d.remove(l)
 	case d.isAbsent(l.peer):
@@ -336,7 +335,7 @@ func (d *directory) setTaken(l *listing) {
 	}
 }
 
-// resetTaken is for a neighbour that begins its list, and so gets its messages again.
+// resetTaken clears Taken and Fed when a neighbour begins its list, and so gets its messages again.
 func (d *directory) resetTaken(peer message.BrokerID) {
 	for _, l := range d.listingsOf(peer) {
 		if !l.Forgotten {

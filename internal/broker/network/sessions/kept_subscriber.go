@@ -6,23 +6,22 @@ import (
 	"hopwire/internal/broker/dest"
 )
 
-// A subscriber's session has one subscription, so each of its listings makes an offer of its own.
-// The messages belong to the session only while the client has not changed the topic or the
+// A subscriber's session has one subscription, so each of its listings forms a session state of its
+// own. The messages belong to the session only while the client has not changed the topic or the
 // selector.
 
 func (s *subscriber) completeListing(x *holds, _ *Subscription) { x.Announced = s.announced }
 
-func (s *subscriber) acceptKept(o *offer) {
+func (s *subscriber) acceptKept(st *sessionState) {
 	// A pull without the subscription makes the other broker drop the messages. That is right only if
 	// the client has unsubscribed.
-	if s.subscriptions[jmsFilter] == nil && !s.history.hasEnded(o.Subscriptions[0]) {
+	if s.subscriptions[jmsFilter] == nil && !s.history.hasEnded(st.Subscriptions[0]) {
 		return
 	}
-	s.keepOnly(s.currentDefinition(), o)
-	s.takeKept([]*offer{o})
+	s.keepOnly(s.currentDefinition(), st)
+	s.takeKept([]*sessionState{st})
 }
 
-// currentDefinition returns the definition of the session's subscription, or "".
 func (s *subscriber) currentDefinition() string {
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		return definitionOf(sub)
@@ -35,7 +34,7 @@ func (s *subscriber) prepareCopy(l *listing, k *dest.Kept) { k.HasCopies = s.may
 func (s *subscriber) standIn(backlogs []backlog, isNew bool) {
 	if isNew {
 		s.header.Expiry = Never
-		s.header.ConnectTime = standInStamp
+		s.header.ConnectTime = standInTime
 		s.depart()
 	}
 	s.keepOnly(definitionOf(backlogs[0].sub))
@@ -44,10 +43,10 @@ func (s *subscriber) standIn(backlogs []backlog, isNew bool) {
 	}
 }
 
-func (s *subscriber) completeYield(o *offer) bool {
+func (s *subscriber) completeYield(st *sessionState) bool {
 	sub := s.subscriptions[jmsFilter]
 	if sub != nil {
-		o.Owner = s.encodedOwner(sub)
+		st.Owner = s.encodedOwner(sub)
 	}
 	return sub != nil
 }
@@ -55,9 +54,9 @@ func (s *subscriber) completeYield(o *offer) bool {
 // beginWithKept prepares a session that has just got its subscription for kept messages, which must
 // come before all new ones. An older copy on this broker needs none of this: it has collected the
 // same messages, behind older ones.
-func (s *subscriber) beginWithKept(kept []*offer) {
+func (s *subscriber) beginWithKept(kept []*sessionState) {
 	h := &s.header
-	i := slices.IndexFunc(kept, func(o *offer) bool { return len(o.Subscriptions) > 0 })
+	i := slices.IndexFunc(kept, func(st *sessionState) bool { return len(st.Subscriptions) > 0 })
 	if i < 0 {
 		return
 	}
@@ -71,8 +70,8 @@ func (s *subscriber) beginWithKept(kept []*offer) {
 	s.putKeptFirst()
 }
 
-// mayHaveFed reports whether this broker or another neighbour has had the session before the
-// neighbour of a listing, and so has handed messages over to that.
+// mayHaveFed reports whether this broker or another neighbour had the session before the listing's
+// neighbour did, and so may have handed messages over to that neighbour.
 func (s *subscriber) mayHaveFed(l *listing) bool {
 	for _, other := range s.t.directory.byClientID[l.ClientID] {
 		if other.peer != l.peer && other.ConnectTime < l.ConnectTime {
@@ -82,7 +81,7 @@ func (s *subscriber) mayHaveFed(l *listing) bool {
 	return s.header.LeftAt != 0 && s.header.LeftAt <= s.t.directory.peer(l.peer).Lost
 }
 
-func (s *subscriber) adoptOffline(cl *claim, latest *offer, resumed bool) {
+func (s *subscriber) adoptOffline(cl *claim, latest *sessionState, resumed bool) {
 	s.claimedBy = 0
 	s.adoptedOwner = s.t.decodeOwner(latest.Owner)
 	cl.wanted = latest.Subscriptions[0]

@@ -34,7 +34,7 @@ func (t *table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 	if s == nil || !s.header.left() || s.header.Login != c.Login {
 		return false
 	}
-	// A connect asks only whether old history is still needed.
+	// A connect asks only whether the session's old history is still needed.
 	return c.State != roaming.Connecting || !s.departure.wasCurrent
 }
 
@@ -119,7 +119,7 @@ func (s *session) hasOwnObjection() bool {
 	return false
 }
 
-// reviewConnect applies the echo of a connect to the session's history.
+// reviewConnect decides from the echo of a connect whether the session is unsettled.
 func (s *session) reviewConnect(x *claim) {
 	h := &s.header
 	if !s.Stored() || !s.roams() {
@@ -135,7 +135,8 @@ func (s *session) reviewConnect(x *claim) {
 	}
 }
 
-// askLater asks whether the session is settled, once its earlier brokers can have ended theirs.
+// askLater repeats the claim when the earlier brokers can have ended their copies of the session. A
+// complete echo then settles the session.
 func (h *history) askLater() {
 	s := h.s
 	if h.asking != nil {
@@ -159,7 +160,8 @@ func (h *history) askLater() {
 	})
 }
 
-// tellEarlierBrokers makes them repeat their offers, so that they hear of the current filters.
+// tellEarlierBrokers repeats the claim. The earlier brokers then send their states again, and learn
+// the current filters from the pulls.
 func (s *session) tellEarlierBrokers() {
 	if s.arrival == nil || s.telling != nil {
 		return
@@ -170,9 +172,9 @@ func (s *session) tellEarlierBrokers() {
 	})
 }
 
-// continueFrom makes the subscriptions to some topics take messages from before they were made on
-// this broker. Until now an earlier broker has caught those, and has known which of them the client
-// had had there.
+// continueFrom makes the subscriptions to some topics accept messages that were published before
+// they came to this broker. Until now, an earlier broker has caught those messages, and has known
+// which of them the client had received there.
 func (s *session) continueFrom(topics []string) {
 	continued := map[string]bool{}
 	for _, topic := range topics {

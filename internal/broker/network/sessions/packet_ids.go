@@ -55,8 +55,9 @@ func (p *PacketIDs) Receive(id uint16) bool {
 	return true
 }
 
-// Reuse frees a packet id that another user has left unreleased. It is for a PUBLISH without the
-// DUP flag, which cannot repeat that user's, and would be confirmed and dropped as a duplicate.
+// Reuse frees a packet id that another user has left unreleased. Call it for a PUBLISH without the
+// DUP flag, which cannot repeat that user's, and would otherwise be confirmed and dropped as a
+// duplicate.
 func (p *PacketIDs) Reuse(id uint16) {
 	if user := p.received[id]; user != "" && user != p.s.header.User {
 		p.Forget(id)
@@ -139,29 +140,28 @@ func (p *PacketIDs) forgetAll() {
 	}
 }
 
-// describe adds the packet ids to an offer.
-func (p *PacketIDs) describe(o *offer) {
-	o.Flights = p.Flights()[max(0, len(p.flights)-maxFlights):]
-	o.Received = slices.Sorted(maps.Keys(p.received))
+func (p *PacketIDs) describe(st *sessionState) {
+	st.Flights = p.Flights()[max(0, len(p.flights)-maxFlights):]
+	st.Received = slices.Sorted(maps.Keys(p.received))
 }
 
-// replace takes the packet ids of another broker's offer in place of the session's own.
-func (p *PacketIDs) replace(o *offer) {
+// replace takes the packet ids of another broker's session state in place of the session's own.
+func (p *PacketIDs) replace(st *sessionState) {
 	p.forgetAll()
-	for _, f := range o.Flights {
+	for _, f := range st.Flights {
 		p.addFlight(f)
 		p.putFlight(f)
 	}
-	for _, id := range o.Received {
+	for _, id := range st.Received {
 		p.Receive(id)
 	}
 }
 
-// reserve takes from an offer the packet ids that the next connection must release.
-func (p *PacketIDs) reserve(o *offer) {
-	for _, f := range o.Flights {
+// reserve takes from a session state the packet ids that the next connection must release.
+func (p *PacketIDs) reserve(st *sessionState) {
+	for _, f := range st.Flights {
 		// Until its PUBREL, the client would take another message with this id for a duplicate.
-		unreleased := f.QoS == 2 && !o.isOwn() && !p.InFlight(f.ID)
+		unreleased := f.QoS == 2 && !st.isOwn() && !p.InFlight(f.ID)
 		if unreleased && len(p.flights) < maxFlights {
 			p.lastOrder++
 			reserved := &Flight{ID: f.ID, QoS: f.QoS, Order: p.lastOrder}
@@ -176,7 +176,6 @@ func (p *PacketIDs) reserve(o *offer) {
 // those ids once that broker is back.
 func (p *PacketIDs) scatter() { p.lastID = uint16(p.s.t.rt.Rand()) }
 
-// restore reads the record of a packet id.
 func (p *PacketIDs) restore(key string, value []byte) error {
 	if strings.HasPrefix(key, flightKey) {
 		f := &Flight{}

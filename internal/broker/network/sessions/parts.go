@@ -12,43 +12,41 @@ import (
 // partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
 const partPrefix = network.PartPrefix
 
-// livePart is the stamp of the part, or source, that gets what is published.
+// livePart replaces the connect time of the part or source that gets what is published.
 const livePart roaming.ConnectTime = 0
 
 // part is a durable subscription whose messages belong behind those of Subscription.Durable.
 type part struct {
 	Name string `json:"name"`
 	// ConnectTime is livePart for the part that gets what is published in place of Durable. Any other
-	// part is frozen, and was Durable during the connection with this stamp.
+	// part is frozen, and was Durable during the connection made at this time.
 	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
 	// AwaitsCopy marks a live part that waits behind a neighbour's backlog; see resumeBacklogs.
 	// Releases before 0.7.0 copied that backlog straight into Durable.
 	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
-	// IsMarked means that it has kept messages, of which those that the subscriber may have had are
-	// marked already.
+	// IsMarked means that the part has kept messages, and that those which the subscriber may have
+	// received already have the redelivered flag.
 	IsMarked bool `json:"isMarked,omitempty"`
 }
 
 func (s *Subscription) ownsDurable() bool { return s.Durable != "" && !s.Shared }
 
-func (s *Subscription) part(stamp roaming.ConnectTime) (name string) {
-	if i := slices.IndexFunc(s.Parts, func(p part) bool { return p.ConnectTime == stamp }); i >= 0 {
+func (s *Subscription) part(at roaming.ConnectTime) (name string) {
+	if i := slices.IndexFunc(s.Parts, func(p part) bool { return p.ConnectTime == at }); i >= 0 {
 		return s.Parts[i].Name
 	}
 	return ""
 }
 
-// durable returns one of the client's durable subscriptions, or nil.
 func (s *session) durable(name string) *dest.Durable {
 	return s.t.dests.FindDurable(s.owner, name)
 }
 
-// durableSubscriptions returns the subscriptions that have a durable subscription of their own.
 func (s *session) durableSubscriptions() []*Subscription {
 	return slices.DeleteFunc(s.Subscriptions(), func(x *Subscription) bool { return !x.ownsDurable() })
 }
 
-// durablesOf returns the durable subscriptions of a subscription, by their times as sources.
+// durablesOf returns a subscription's Durable and parts, and the source.ConnectTime of each.
 func (s *session) durablesOf(sub *Subscription) (all []*dest.Durable, times []roaming.ConnectTime) {
 	own := part{Name: sub.Durable}
 	if sub.part(livePart) != "" {
@@ -67,7 +65,8 @@ func (s *session) durablesOf(sub *Subscription) (all []*dest.Durable, times []ro
 // them may make dead letters of expired messages.
 func (s *session) freeze() {
 	h := &s.header
-	// Without the setting, no message can follow. The successor collects the new ones.
+	// If this broker's sessions no longer move, no message can follow. The successor collects new
+	// ones.
 	isSuperseded := h.left() && h.Taken && s.t.network.Scope() == roaming.Alone
 	isEnding := s.departure != nil && s.departure.isEnding
 	var spareAfter int64
@@ -90,7 +89,7 @@ func (s *session) freeze() {
 }
 
 // makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.
-// before is the stamp of the connection for which it has had its Durable.
+// The old Durable becomes a frozen part with the connect time before.
 func (s *session) makeRoom(old *Subscription, before roaming.ConnectTime) {
 	sub := new(*old)
 	switch d := s.durable(sub.Durable); {
@@ -118,7 +117,6 @@ func (s *session) addLivePart(old *Subscription, live part) {
 	s.store(sub)
 }
 
-// dropPart deletes a part that is empty.
 func (s *session) dropPart(filter, name string) {
 	sub := s.subscriptions[filter]
 	if sub == nil {

@@ -9,8 +9,8 @@ import (
 // The literals in this file are what released brokers send and read. Add to them, but do not change
 // them; see docs/contributing/bridge-protocol.md.
 
-func TestNotesKeepTheirBytes(t *testing.T) {
-	golden.JSON[note](t, `{"clientId":"D", "login":"u",
+func TestSessionMessagesKeepTheirBytes(t *testing.T) {
+	golden.JSON[sessionMessage](t, `{"clientId":"D", "login":"u",
 		"offer":{"stamp":2, "born":1, "taken":true, "rounds":3, "expiry":60,
 			"subscriptions":[{"filter":"a/+", "qos":1, "noLocal":true, "retainAsPublished":true,
 				"identifier":4, "topic":"a.*", "durable":"d", "shared":true, "queue":"q"}],
@@ -26,8 +26,8 @@ func TestNotesKeepTheirBytes(t *testing.T) {
 		"apart":true}`)
 }
 
-func TestNotesAboutOutagesKeepTheirBytes(t *testing.T) {
-	golden.JSON[note](t, `{"clientId":"D",
+func TestSessionMessagesAboutOutagesKeepTheirBytes(t *testing.T) {
+	golden.JSON[sessionMessage](t, `{"clientId":"D",
 		"offer":{"stamp":2, "subscriptions":[{"filter":"a", "qos":1, "topic":"a", "stamp":1}],
 			"ended":{"b":2}, "generation":1, "asks":true},
 		"pull":{"stamp":3, "to":{}, "ended":{"a":3}},
@@ -51,7 +51,7 @@ func TestTheRecordsAboutOutagesKeepTheirBytes(t *testing.T) {
 func TestSessionsThatOutliveTheirBrokersKeepTheirBytes(t *testing.T) {
 	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "adopted":true, "partial":true}`)
 	golden.JSON[Subscription](t, `{"filter":"a", "qos":1, "topic":"a", "made":1, "presumed":2}`)
-	golden.JSON[note](t, `{"clientId":"D",
+	golden.JSON[sessionMessage](t, `{"clientId":"D",
 		"yield":{"stamp":2, "owners":{"a":"{}"}, "offline":3, "partial":true},
 		"holds":{"topic":"a", "device":{"filter":"a", "qos":1, "retainAsPublished":true,
 			"identifier":4, "made":5, "expiry":60, "born":1}},
@@ -60,7 +60,7 @@ func TestSessionsThatOutliveTheirBrokersKeepTheirBytes(t *testing.T) {
 
 func TestTheSessionsOfSubscribersKeepTheirBytes(t *testing.T) {
 	golden.JSON[header](t, `{"clientId":"\"ledger\"\"prices\"", "expiry":4294967295, "keepUntil":7}`)
-	golden.JSON[note](t, `{"clientId":"\"ledger\"\"prices\"",
+	golden.JSON[sessionMessage](t, `{"clientId":"\"ledger\"\"prices\"",
 		"offer":{"stamp":2, "subscriptions":[{"filter":"jms", "qos":1, "noLocal":true,
 			"selector":"n = 1", "topic":"T", "durable":"prices"}], "user":"u"},
 		"pull":{"stamp":3, "to":{"jms":{"id":4, "key":5, "definition":"d"}}}}`)

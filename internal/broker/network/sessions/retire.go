@@ -18,12 +18,13 @@ import (
 // A subscription outlives the broker that its subscriber has used last. Another broker adopts it
 // without a client, as if the subscriber had connected there for a moment:
 //
-//   - A broker in its last run yields each subscription to a neighbour.
+//   - A broker with Config.LastRun yields each subscription: it asks a neighbour to adopt it.
 //   - When a broker is retired or replaced, its neighbours adopt what it has listed, with the
 //     messages that they have kept. Their claims then leave one of these sessions, as after a
 //     partition.
 //
-// The new stamp is only just above the old one, so that any later connection keeps the session.
+// The new connect time is only just above the old one, so that any later connection keeps the
+// session.
 
 const (
 	// firstYield gives the links time to open, and other brokers to claim what is theirs already.
@@ -32,8 +33,8 @@ const (
 	nextYield = 4 * time.Second
 )
 
-// yieldAfter offers the subscriptions that have no successor to the neighbours, one in each round.
-// A neighbour may be leaving too, or be of a release that adopts nothing.
+// yieldAfter asks a neighbour to adopt the subscriptions that have no successor, and asks the next
+// in the next round. A neighbour may be leaving too, or be of a release that adopts nothing.
 func (t *table) yieldAfter(wait time.Duration, round int) {
 	t.rt.After(wait, func() {
 		if t.rt.Stopping() {
@@ -59,9 +60,9 @@ func (s *session) yield(to roaming.Route) {
 	if s.conn != nil || hasSuccessor {
 		return
 	}
-	o := &offer{ConnectTime: h.latest()}
-	s.describe(o)
-	if !s.client.completeYield(o) {
+	st := &sessionState{ConnectTime: h.latest()}
+	s.describe(st)
+	if !s.client.completeYield(st) {
 		return
 	}
 	for _, sub := range s.durableSubscriptions() {
@@ -69,10 +70,9 @@ func (s *session) yield(to roaming.Route) {
 			return
 		}
 	}
-	s.send(to, note{Yield: o})
+	s.send(to, sessionMessage{Yield: st})
 }
 
-// encodedOwner returns the owner of a subscription, or "".
 func (s *session) encodedOwner(sub *Subscription) string {
 	if d := s.durable(sub.Durable); d != nil && d.Owner() != nil {
 		return string(d.Owner().Encode())
@@ -81,25 +81,25 @@ func (s *session) encodedOwner(sub *Subscription) string {
 }
 
 // onYield adopts the subscription of a neighbour in its last run.
-func (t *table) onYield(n *note, from roaming.Route) {
-	o := n.Yield
-	o.from = from
-	s := t.byClientID[n.ClientID]
-	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.ConnectTime))
-	if !t.mayAdopt() || t.cfg.LastRun || isOutdated || !o.isReadableBy(from) {
+func (t *table) onYield(m *sessionMessage, from roaming.Route) {
+	st := m.Yield
+	st.from = from
+	s := t.byClientID[m.ClientID]
+	isOutdated := t.claims[m.ClientID] != nil || (s != nil && !s.precedes(st.ConnectTime))
+	if !t.mayAdopt() || t.cfg.LastRun || isOutdated || !st.isReadableBy(from) {
 		return
 	}
-	c := roaming.Claim{ClientID: n.ClientID, Login: n.Login}
-	t.adoptOffline(&claim{Claim: c, offers: []*offer{o}}, o)
+	c := roaming.Claim{ClientID: m.ClientID, Login: m.Login}
+	t.adoptOffline(&claim{Claim: c, states: []*sessionState{st}}, st)
 }
 
-// precedes reports whether the session knows of no connection after the one with a stamp.
-func (s *session) precedes(stamp roaming.ConnectTime) bool {
-	return s.conn == nil && s.header.latest() <= stamp
+// precedes reports whether the session knows of no connection that was made after a given time.
+func (s *session) precedes(at roaming.ConnectTime) bool {
+	return s.conn == nil && s.header.latest() <= at
 }
 
-// adoptOffline makes this broker's session the successor of latest, an offer of the claim.
-func (t *table) adoptOffline(cl *claim, latest *offer) {
+// adoptOffline makes this broker's session the successor of latest, a state in the claim.
+func (t *table) adoptOffline(cl *claim, latest *sessionState) {
 	cl.ConnectTime = t.network.ConnectTimeAfter(latest.ConnectTime)
 	s := t.byClientID[cl.ClientID]
 	if s != nil && s.header.ConnectTime < latest.Born { // a clean start has ended it
@@ -154,28 +154,28 @@ func (t *table) adoptFrom(peer message.BrokerID) {
 // mayAdopt reports whether a subscription would be as safe on this broker as on another.
 func (t *table) mayAdopt() bool { return t.rt.Persistent && !t.cfg.RejectsDurables }
 
-// mayAdoptFrom is false for a neighbour that has handed over. That has left no subscription behind,
-// so its listings are from before this broker's own absence.
+// mayAdoptFrom is false for a neighbour that has run hopwire hand-over. That command leaves no
+// subscription behind, so the listings are outdated ones from before this broker's own absence.
 func (t *table) mayAdoptFrom(peer message.BrokerID) bool {
 	return t.mayAdopt() && !t.network.Directory().HasHandedOver(peer)
 }
 
-// adoptListings copies the kept messages at once, because a broker that replaces the neighbour
-// would get them, and drop them. It reports whether the subscription had no successor.
+// adoptListings adopts the session of some listings, and reports whether it had no successor. It
+// copies the kept messages at once, because a broker that replaces the neighbour would drop them.
 func (t *table) adoptListings(listings []*listing) (adopted bool) {
 	l := listings[0]
-	o := t.keptOffer(listings, nil)
+	st := t.keptState(listings, nil)
 	switch s := t.byClientID[l.ClientID]; {
 	case t.isOccupied(l.ClientID, l.Login):
 	case !l.Left && (s == nil || s.precedes(l.ConnectTime)):
 		c := roaming.Claim{ClientID: l.ClientID, Login: l.Login}
-		t.adoptOffline(&claim{Claim: c, kept: []*offer{o}}, o)
+		t.adoptOffline(&claim{Claim: c, kept: []*sessionState{st}}, st)
 		return true
 	case s != nil && !s.header.left():
-		s.onLateKept(o)
+		s.onLateKept(st)
 	case s != nil && s.header.Born > l.ConnectTime:
 		t.directory.dropEnded(new(s.claim()), roaming.Route{})
-	case s != nil && !t.isMQTT() && s.header.ConnectTime > l.ConnectTime && !s.hasDefinitionOf(o):
+	case s != nil && !t.isMQTT() && s.header.ConnectTime > l.ConnectTime && !s.hasDefinitionOf(st):
 		t.directory.setTaken(l) // the client has replaced that subscription
 	default:
 		s = t.standIn(listings, l.ConnectTime+1)
@@ -184,10 +184,10 @@ func (t *table) adoptListings(listings []*listing) (adopted bool) {
 	return false
 }
 
-// hasDefinitionOf reports whether a subscriber's session has the topic and selector of an offer.
-func (s *session) hasDefinitionOf(o *offer) bool {
+// hasDefinitionOf reports whether a subscriber's session has the topic and selector of o.
+func (s *session) hasDefinitionOf(st *sessionState) bool {
 	sub := s.subscriptions[jmsFilter]
-	return sub != nil && definitionOf(sub) == definitionOf(o.Subscriptions[0])
+	return sub != nil && definitionOf(sub) == definitionOf(st.Subscriptions[0])
 }
 
 // forgetRetired removes what is left of a retired neighbour whose subscriptions have been adopted.

@@ -8,8 +8,8 @@ import (
 )
 
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
-// it. A user other than the session's must be allowed to read all that it subscribes to.
-// Anybody may resume a session that has no user, but only provisionally without that right.
+// it. A user other than the session's must be allowed to read all that it subscribes to. Anybody
+// may resume a session that has no user, but only provisionally without that permission.
 func (s *Device) checkUser(r *access.Rights, ends bool) error {
 	if r == nil || s.hasUser() && r.IsUser(s.header.User) || !s.hasUser() && !ends {
 		return nil
@@ -48,7 +48,6 @@ func (s *Subscription) queue() message.Destination {
 	return message.Destination{Kind: message.Queue, Name: s.Queue}
 }
 
-// reads returns the names and patterns of the topics that the subscription receives.
 func (s *Subscription) reads() []string {
 	if s.Reads == nil {
 		return []string{s.Topic}
@@ -75,7 +74,7 @@ func (s *Subscription) withRights(r *access.Rights) *Subscription {
 	return s
 }
 
-// applyRights records the rights of a user who connects to an offline session.
+// applyRights records the permissions of a user who connects to an offline session.
 func (s *Device) applyRights(r *access.Rights) {
 	provisional := false
 	for _, old := range s.Subscriptions() {

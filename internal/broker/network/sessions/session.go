@@ -30,14 +30,14 @@ type session struct {
 	rights *access.Rights // of the latest connection since the start, or nil
 	since  time.Duration  // of the connect; monotonic
 	expiry loop.Timer
-	// announced is the session's stamp when a subscription last began, left or returned, or 0.
+	// announced is the session's connect time when a subscription last began, left or returned, or 0.
 	announced roaming.ConnectTime
 
 	subscriptions map[string]*Subscription // by filter
 	history       history
 	telling       loop.Timer // see tellEarlierBrokers
 
-	// At most one of these is set.
+	// At most one of arrival and departure is set.
 	arrival   *arrival
 	departure *departure
 }
@@ -49,7 +49,7 @@ type header struct {
 	// User is that of the latest connection. It is recorded only on a broker with an authorizer.
 	User string `json:"user,omitempty"`
 	// Provisional means that the session had no user, and has a subscription that User may not read.
-	// Either the right was withdrawn, or the session is somebody else's.
+	// Either the permission was withdrawn, or the session is somebody else's.
 	Provisional bool `json:"provisional,omitempty"`
 	// HasRepeats means that a subscription may have some messages twice; see takeKept.
 	HasRepeats bool `json:"hasRepeats,omitempty"`
@@ -77,8 +77,8 @@ type Subscription struct {
 	Shared  bool   `json:"shared,omitempty"`  // Durable belongs to message.SharedClientID
 	Queue   string `json:"queue,omitempty"`   // the name of its queue, if Topic is virtual
 
-	// KeepQueue is set if the user who last connected to the session has no right to delete Queue,
-	// which then outlives the subscription. It is stored because the session may expire after a
+	// KeepQueue is set if the user who last connected to the session has no permission to delete
+	// Queue, which then outlives the subscription. It is stored because the session may expire after a
 	// restart.
 	KeepQueue bool `json:"keepQueue,omitempty"`
 	// Reads is the part of a wildcard that this user could read, or nil for all of it. It is not set
@@ -90,7 +90,8 @@ type Subscription struct {
 	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
 	// Made is when the subscription came into this broker's store; see directory.nextMade.
 	Made roaming.ConnectTime `json:"made,omitempty"`
-	// Presumed, if not 0, is the stamp of a listing that is the only evidence of the subscription.
+	// Presumed, if not 0, means that the subscription is known only from a listing with this connect
+	// time, and that the client may have unsubscribed since.
 	Presumed roaming.ConnectTime `json:"presumed,omitempty"`
 	// Sites are the latest brokers on which an MQTT client has subscribed to Filter; see twins.go.
 	Sites []site `json:"sites,omitempty"`
@@ -141,14 +142,15 @@ func (s *session) subscribe(sub *Subscription) (isNewDurable bool) {
 func (s *session) continuedListing(sub *Subscription) *listing {
 	h := &s.header
 	l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
-	// A session that had left may have had the neighbour's messages on a third broker.
+	// If that session had left, the client may have received the neighbour's messages on a third
+	// broker.
 	if l == nil || l.Left || l.ConnectTime < max(h.Born, s.history.ended[sub.Filter]) {
 		return nil
 	}
 	return l
 }
 
-// set is subscribe for a subscription that the client has not just asked for.
+// set adds or replaces a subscription like subscribe, but keeps its ConnectTime.
 func (s *session) set(sub *Subscription) {
 	if s.conn != nil {
 		sub = sub.withRights(s.conn.Rights)
@@ -253,8 +255,9 @@ func (s *session) deleteMessages(sub *Subscription) {
 	}
 }
 
-// revoke ends a subscription that the client has unsubscribed on another broker. If the client has
-// subscribed there again, that subscription may have messages that it has had here.
+// revoke ends a subscription that the client has unsubscribed on another broker. keepsHistory is
+// set if the client has subscribed there again, because the new subscription may have messages that
+// the client has received here.
 func (s *session) revoke(sub *Subscription, keepsHistory bool) {
 	if s.conn != nil {
 		s.front.Removed(sub.Filter)

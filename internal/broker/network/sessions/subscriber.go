@@ -21,14 +21,13 @@ import (
 //   - With followDurable alone, its login stands for its topic and selector. Subscriptions that
 //     differ in those are then unrelated. With roamingClients, the later replaces the earlier.
 
-// subscriber is a session of Subscribers.
 type subscriber struct {
 	*session
 	durableKey network.DurableKey
 	claimedBy  uint64      // the Number of the connection that has claimed it last
 	contested  bool        // another broker may have a consumer of it too
 	gap        *historyGap // nil unless a part of the history is missing
-	// adoptedOwner is for the durable subscription of a session that is adopted without its client.
+	// adoptedOwner becomes the owner of the durable subscription, if the session has no client here.
 	adoptedOwner *access.Owner
 	// restored is when this broker read the session from its store, in ms since the epoch, or 0. A
 	// settled session keeps its history only in memory. For a session that had left by then, it is
@@ -103,9 +102,9 @@ func (s *subscriber) correctName() {
 	h.Sources = []source{t.liveSource()}
 	s.save()
 	s.freeze()
-	// The new durable subscription must mark the same late arrivals as the one that it replaces.
+	// The new durable subscription must set the redelivered flag on the same late messages as the old.
 	s.applyGap()
-	s.applyOffers()
+	s.applyStates()
 	if s.arrival == nil {
 		s.arrive()
 	} else {
@@ -118,13 +117,13 @@ func (s *subscriber) willTopic() uint64 { return 0 }
 
 func (s *subscriber) ended() { s.t.directory.noteErased(s.header.ConnectTime) }
 
-// judge decides what another broker's claim means for the session.
+// judge answers another broker's claim to the session.
 func (s *subscriber) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 	switch h := &s.header; {
 	case s.conn != nil:
 		s.defend(c, from)
 	case h.yieldsTo(c) && s.awaitsCheck(c):
-		s.offerForCheck(from)
+		s.sendForCheck(from)
 	case h.yieldsTo(c):
 		s.giveUp(c, from, answered)
 		return
@@ -134,7 +133,6 @@ func (s *subscriber) judge(c *roaming.Claim, from roaming.Route, answered func()
 	answered()
 }
 
-// giveUp answers the claim of a later connection on another broker.
 func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	// A successor that has subscribed before this claim may have got the same messages directly.
 	if !s.header.left() && c.State == roaming.Connecting && !s.contested {
@@ -145,35 +143,35 @@ func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func())
 			}
 		}
 	}
-	o := s.leave(c)
+	st := s.leave(c)
 	s.WhenStored(func() { // the successor would drop the messages of a commit that a crash can undo
-		s.sendOffer(o, to)
+		s.sendState(st, to)
 		answered()
 	})
 }
 
-func (s *subscriber) completeOffer(o *offer) {
-	o.User = s.header.User
-	o.Marks = true
-	o.Marked = s.markedMessages().Encode()
-	o.Gap = s.gapForPull()
-	o.Forgotten = max(s.restored, s.forgotten)
+func (s *subscriber) completeState(st *sessionState) {
+	st.User = s.header.User
+	st.Marks = true
+	st.Marked = s.markedMessages().Encode()
+	st.Gap = s.gapForPull()
+	st.Forgotten = max(s.restored, s.forgotten)
 }
 
-func (s *subscriber) acceptLate(o *offer) {
-	o.dropForeignEnds(s.header.User)
-	s.history.mergeEnded(o)
+func (s *subscriber) acceptLate(st *sessionState) {
+	st.dropForeignEnds(s.header.User)
+	s.history.mergeEnded(st)
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
-		s.keepOnly(definitionOf(sub), o)
-		s.endGap(o)
+		s.keepOnly(definitionOf(sub), st)
+		s.endGap(st)
 	}
-	if _, isMerged := s.mergeLate(o); !isMerged {
+	if _, isMerged := s.mergeLate(st); !isMerged {
 		return
 	}
-	s.noteForgotten(o)
-	s.applyOffers(o)
+	s.noteForgotten(st)
+	s.applyStates(st)
 	sources := len(s.header.Sources)
-	s.placeKept(o)
+	s.placeKept(st)
 	if len(s.header.Sources) > sources {
 		s.save()
 	}
@@ -201,20 +199,20 @@ func (s *subscriber) isStillClaimed(cl *claim) bool {
 	return cl.wanted == nil || definitionOf(cl.wanted) == definitionOf(sub)
 }
 
-// succeed makes a session of Subscribers the successor of a claim's offers.
+// succeed makes a session of Subscribers the successor of a claim's session states.
 func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.header.Expiry = Never
 	s.contested = cl.contested || cl.lost
 	s.delivered = nil
 	missing := s.missingHistory(cl)
 	s.markUnclaimedCopy(cl)
-	all := slices.Concat(cl.offers, cl.kept)
+	all := slices.Concat(cl.states, cl.kept)
 	replaced := s.keepOnly(s.chooseDefinition(cl.wanted, all), all...)
 	isNew := s.subscriptions[jmsFilter] == nil
 	merged, _ := s.takeOver(cl, resumed)
 	s.noteForgotten(merged...)
 	s.history.mergeEnded(cl.kept...)
-	if isNew || s.subscriptions[jmsFilter] == nil { // an offer may have ended the old one
+	if isNew || s.subscriptions[jmsFilter] == nil { // a session state may have ended the old one
 		s.beginWithKept(cl.kept)
 	}
 	if replaced && len(s.subscriptions) == 0 {
@@ -227,38 +225,38 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	if missing != nil {
 		s.beginGap(missing)
 	}
-	s.applyOffers(cl.offers...)
+	s.applyStates(cl.states...)
 }
 
 // chooseDefinition returns the definition that a claim asks for, or else the latest one.
-func (s *subscriber) chooseDefinition(wanted *Subscription, offers []*offer) (definition string) {
+func (s *subscriber) chooseDefinition(wanted *Subscription, all []*sessionState) (chosen string) {
 	if wanted != nil {
 		return definitionOf(wanted)
 	}
 	var latest roaming.ConnectTime
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
-		definition = definitionOf(sub)
+		chosen = definitionOf(sub)
 		latest = s.header.ConnectTime
 	}
-	for _, o := range offers {
-		if len(o.Subscriptions) > 0 && o.ConnectTime > latest {
-			definition = definitionOf(o.Subscriptions[0])
-			latest = o.ConnectTime
+	for _, st := range all {
+		if len(st.Subscriptions) > 0 && st.ConnectTime > latest {
+			chosen = definitionOf(st.Subscriptions[0])
+			latest = st.ConnectTime
 		}
 	}
-	return definition
+	return chosen
 }
 
-// keepOnly removes the subscriptions with another definition from the session and from offers, and
-// reports whether there was one. As on one broker, their messages are deleted.
-func (s *subscriber) keepOnly(definition string, offers ...*offer) (removed bool) {
+// keepOnly removes the subscriptions with another definition from the session and from session
+// states, and reports whether there was one. As on one broker, their messages are deleted.
+func (s *subscriber) keepOnly(definition string, states ...*sessionState) (removed bool) {
 	if sub := s.subscriptions[jmsFilter]; sub != nil && definitionOf(sub) != definition {
 		s.remove(sub)
 		removed = true
 	}
-	for _, o := range offers {
-		if len(o.Subscriptions) > 0 && definitionOf(o.Subscriptions[0]) != definition {
-			o.Subscriptions = nil
+	for _, st := range states {
+		if len(st.Subscriptions) > 0 && definitionOf(st.Subscriptions[0]) != definition {
+			st.Subscriptions = nil
 			removed = true
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A subscriber gets no message that its history has. If a part of the history is on a broker that
-// cannot be reached, it gets the messages that may be in that part marked as redelivered.
+// A subscriber receives no message that is in its history. If a part of the history is on a broker
+// that cannot be reached, the messages that may be in that part get the redelivered flag.
 
 // consumerHistory is the dest.History of a session of Subscribers.
 type consumerHistory struct {
@@ -51,8 +51,8 @@ func (t *Subscribers) withheld(w dest.Withheld) {
 	s.withheld[unfinished{jmsFilter, w.ID, w.Topic.Name}] = w
 }
 
-// withheldConsumed is Consumed for such a branch. The subscriber need not have connected since the
-// start, so the subscription may have no History yet.
+// withheldConsumed is Consumed for an XA branch of the previous run. The subscriber need not have
+// connected since the start, so the subscription may have no History yet.
 func (t *Subscribers) withheldConsumed(w dest.Withheld) {
 	s := t.sessionOfPart(w.Sub)
 	if s == nil {
@@ -64,7 +64,7 @@ func (t *Subscribers) withheldConsumed(w dest.Withheld) {
 	}
 }
 
-// isWithheld reports whether such a branch holds another copy of a message.
+// isWithheld reports whether an XA branch of the previous run holds another copy of a message.
 func (s *subscriber) isWithheld(m *message.Message) bool {
 	w, was := s.withheld[unfinishedOf(m)]
 	return was && w.Lasts()
@@ -96,14 +96,14 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 }
 
 // mayHaveForgotten reports whether a message has come back that was on this broker before a restart
-// took the session's history.
+// lost the session's history.
 func (s *subscriber) mayHaveForgotten(m *message.Message) bool {
 	sent := network.SentAt(m)
 	isOlder := sent != 0 && sent < s.restored && m.BrokerInTime >= s.restored
 	return s.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
 }
 
-// maxMarkedRuns keeps an offer small. It is twice the largest prefetch of ActiveMQ's client.
+// maxMarkedRuns keeps a session state small. It is twice the largest prefetch of ActiveMQ's client.
 const maxMarkedRuns = 1 << 16
 
 // markedMessages brings history.marked up to date, and returns it. What a consumer has given
@@ -136,20 +136,21 @@ func (c consumerHistory) Postponed(delay time.Duration) {
 
 // historyGap says which messages the subscriber may have had on a broker whose history is missing.
 type historyGap struct {
-	// lost is when that broker can last have got a message; monotonic.
+	// lost is the last time at which that broker can have received a message; monotonic.
 	lost time.Duration
 	// left is when the subscriber has left that broker at the latest. Until then it may have had what
 	// was published on that side of a partition.
 	left time.Duration
-	// wasFed means that an older copy may have handed it messages that another neighbour still keeps.
+	// wasFed means that an older copy of the session may have handed that broker messages which
+	// another neighbour still keeps.
 	wasFed bool
-	// all means that it may also have had those that a session had before it left.
+	// all means that the subscriber may also have received there what was pending when a session left.
 	all bool
-	// isGuess means that nothing suggests another broker, except that one is away since the start.
+	// isGuess means that the only sign of another broker is a peer that has been away since the start.
 	isGuess bool
-	// stamp is that of the latest connection which is known to have been there, or 0. Only an offer
-	// with at least this stamp ends the gap.
-	stamp roaming.ConnectTime
+	// connect is the latest known connect time on that broker, or 0. Only a session state that is at
+	// least as recent ends the gap.
+	connect roaming.ConnectTime
 	// followers has the brokers whose older copies have got the gap with a pull.
 	followers map[message.BrokerID]roaming.Route
 }
@@ -161,10 +162,9 @@ func (d *historyGap) addFollower(to roaming.Route) {
 	d.followers[to.Broker()] = to
 }
 
-// newGap returns a gap that covers no message yet.
 func newGap() *historyGap { return &historyGap{lost: math.MinInt64, left: math.MinInt64} }
 
-// at returns another broker's gap on this broker's clock.
+// at converts another broker's gap to this broker's clock.
 func (d *pullGap) at(now time.Duration) *historyGap {
 	age := max(0, d.Age)
 	stayed := min(max(0, d.Stayed), age)
@@ -172,49 +172,49 @@ func (d *pullGap) at(now time.Duration) *historyGap {
 }
 
 // missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
-// history neither the session nor the offers of a claim have.
+// history neither the session nor the claim's session states have.
 func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	h, now := &s.header, s.t.rt.Mono()
-	latest := &offer{ConnectTime: h.ConnectTime, Taken: h.Taken}
-	copies, adopted := len(s.subscriptions), h.ConnectTime == someStamp
-	for _, o := range cl.offers {
-		if o.ConnectTime > latest.ConnectTime {
-			latest = o
+	latest := &sessionState{ConnectTime: h.ConnectTime, Taken: h.Taken}
+	copies, adopted := len(s.subscriptions), h.ConnectTime == someTime
+	for _, st := range cl.states {
+		if st.ConnectTime > latest.ConnectTime {
+			latest = st
 		}
-		copies += len(o.Subscriptions)
-		adopted = adopted || o.ConnectTime == someStamp
+		copies += len(st.Subscriptions)
+		adopted = adopted || st.ConnectTime == someTime
 	}
-	// Copies from before the setting have collected the same messages, and have no history.
+	// Copies from before sessions could move have collected the same messages, and have no history.
 	if adopted && copies > 1 {
 		return &historyGap{lost: now, left: now, all: true}
 	}
-	// Each neighbour of an absent broker says when it has lost that.
+	// Each neighbour of an absent broker says when it lost its link to that broker.
 	var found *historyGap
 	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
 	isTaken := latest.Taken    // the latest known session has a successor
-	latestStamp := latest.ConnectTime
-	for _, o := range cl.kept {
-		if o.ConnectTime <= latest.ConnectTime {
+	latestTime := latest.ConnectTime
+	for _, st := range cl.kept {
+		if st.ConnectTime <= latest.ConnectTime {
 			continue
 		}
 		found = cmp.Or(found, newGap())
-		found.lost = max(found.lost, now-o.Lost)
+		found.lost = max(found.lost, now-st.Lost)
 		found.left = max(found.left, found.lost)
-		mayBeCutOff := o.For != "" && s.t.directory.isAbsent(o.For) && !s.t.directory.isGone(o.For)
+		mayBeCutOff := st.For != "" && s.t.directory.isAbsent(st.For) && !s.t.directory.isGone(st.For)
 		if hasAsked && mayBeCutOff {
 			found.left = now
 		}
 		found.wasFed = latest.Taken
-		if o.ConnectTime > found.stamp {
-			found.stamp = o.ConnectTime
-			latestStamp = o.ConnectTime
-			isTaken = o.Taken
+		if st.ConnectTime > found.connect {
+			found.connect = st.ConnectTime
+			latestTime = st.ConnectTime
+			isTaken = st.Taken
 		}
 	}
-	for _, o := range cl.offers {
-		if o.Gap != nil {
+	for _, st := range cl.states {
+		if st.Gap != nil {
 			found = cmp.Or(found, newGap())
-			inherited := o.Gap.at(now)
+			inherited := st.Gap.at(now)
 			found.lost = max(found.lost, inherited.lost)
 			found.left = max(found.left, inherited.left)
 			found.wasFed = found.wasFed || inherited.wasFed
@@ -222,16 +222,16 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
 	hasNoTrace := latest.ConnectTime == 0 && len(cl.kept) == 0
-	// The late offer of an earlier connection lacks the missing history, and must not end the gap.
+	// The late state of an earlier connection lacks the missing history, and must not end the gap.
 	var missed roaming.ConnectTime
 	if hasAsked {
 		missed = s.latestUnanswered(cl, latest.ConnectTime)
 	}
 	if isTaken {
-		missed = max(missed, latestStamp+1) // the successor's stamp is at least that
+		missed = max(missed, latestTime+1) // the successor's connect time is at least that
 	}
 	if missed != 0 || (cl.incomplete && hasNoTrace) {
-		return &historyGap{lost: now, left: now, stamp: missed}
+		return &historyGap{lost: now, left: now, connect: missed}
 	}
 	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.ConnectTime) {
 		isGuess := found == nil && latest.ConnectTime == h.ConnectTime && !h.Unsettled
@@ -249,13 +249,13 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 func (s *subscriber) latestUnanswered(cl *claim, after roaming.ConnectTime) roaming.ConnectTime {
 	var latest roaming.ConnectTime
 	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
-		hasOffered := slices.ContainsFunc(cl.offers, func(o *offer) bool {
-			return !o.isOwn() && o.from.Broker() == l.peer
+		hasSentState := slices.ContainsFunc(cl.states, func(st *sessionState) bool {
+			return !st.isOwn() && st.from.Broker() == l.peer
 		})
-		isKept := slices.ContainsFunc(cl.kept, func(o *offer) bool {
-			return o.isOwn() && o.ConnectTime == l.ConnectTime
+		isKept := slices.ContainsFunc(cl.kept, func(st *sessionState) bool {
+			return st.isOwn() && st.ConnectTime == l.ConnectTime
 		})
-		if l.Login == cl.Login && !l.Left && l.ConnectTime > after && !hasOffered && !isKept {
+		if l.Login == cl.Login && !l.Left && l.ConnectTime > after && !hasSentState && !isKept {
 			latest = max(latest, l.ConnectTime)
 		}
 	}
@@ -275,14 +275,15 @@ func (d *directory) missesPeerSince(connect roaming.ConnectTime) bool {
 	return false
 }
 
-// markUnclaimedCopy marks the messages of a copy that the subscriber's later brokers have not
-// taken. They go first, before the later brokers' own copies, which may have a mark.
+// markUnclaimedCopy sets the redelivered flag in this broker's copy of the subscription, if the
+// subscriber's later brokers have not taken it. Its messages go before those brokers' own copies,
+// which may have the flag.
 func (s *subscriber) markUnclaimedCopy(cl *claim) {
 	h, d := &s.header, s.durable(s.durableKey.Name)
-	overlooks := func(o *offer) bool {
-		return o.ConnectTime > h.ConnectTime && !slices.Contains(o.Sources, s.t.liveSource())
+	overlooks := func(st *sessionState) bool {
+		return st.ConnectTime > h.ConnectTime && !slices.Contains(st.Sources, s.t.liveSource())
 	}
-	if d != nil && !h.Taken && slices.ContainsFunc(cl.offers, overlooks) {
+	if d != nil && !h.Taken && slices.ContainsFunc(cl.states, overlooks) {
 		d.MarkPending()
 	}
 }
@@ -294,7 +295,7 @@ func (s *subscriber) beginGap(d *historyGap) {
 	s.applyGap()
 }
 
-// restoreMarks is called after a restart. The late arrivals of a gap are still marked.
+// restoreMarks is called after a restart, so that the late messages of a gap still get their flag.
 func (s *subscriber) restoreMarks() {
 	s.restored = s.t.rt.Wall()
 	if h := &s.header; h.left() && h.LeftAt != 0 {
@@ -308,10 +309,10 @@ func (s *subscriber) restoreMarks() {
 	s.announced = s.header.ConnectTime
 	s.hasLostHistory = !s.header.Unsettled && !s.header.left()
 	s.forgotten = s.header.GapBefore
-	s.applyOffers()
+	s.applyStates()
 }
 
-// applyGap makes the session's durable subscriptions mark the messages of its gap.
+// applyGap makes the session's durable subscriptions set the redelivered flag in its gap.
 func (s *subscriber) applyGap() {
 	gap := s.gap
 	if gap == nil {
@@ -331,7 +332,6 @@ func (s *subscriber) applyGap() {
 	}
 }
 
-// isMarked returns part.IsMarked for one of allDurables.
 func (s *subscriber) isMarked(d *dest.Durable) bool {
 	sub := s.subscriptions[jmsFilter]
 	return sub != nil && slices.ContainsFunc(sub.Parts, func(p part) bool {
@@ -339,21 +339,22 @@ func (s *subscriber) isMarked(d *dest.Durable) bool {
 	})
 }
 
-// noteForgotten takes from merged offers the time before which their histories may have gaps.
-func (s *subscriber) noteForgotten(offers ...*offer) {
-	for _, o := range offers {
-		if !o.isOwn() {
-			s.forgotten = max(s.forgotten, o.Forgotten)
+// noteForgotten records the time before which the merged session states' histories may have gaps.
+func (s *subscriber) noteForgotten(states ...*sessionState) {
+	for _, st := range states {
+		if !st.isOwn() {
+			s.forgotten = max(s.forgotten, st.Forgotten)
 		}
 	}
 }
 
-// applyOffers marks what the brokers of some offers cannot vouch for.
-func (s *subscriber) applyOffers(offers ...*offer) {
-	for _, o := range offers {
-		s.history.marked.Merge(o.Marked, maxMarkedRuns)
+// applyStates sets the redelivered flag on the messages that, according to some session states, the
+// subscriber may have received already.
+func (s *subscriber) applyStates(states ...*sessionState) {
+	for _, st := range states {
+		s.history.marked.Merge(st.Marked, maxMarkedRuns)
 	}
-	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
+	marksNothing := slices.ContainsFunc(states, func(st *sessionState) bool { return !st.Marks })
 	for _, d := range s.allDurables() {
 		d.MarkArrivalsBefore(s.forgotten, s.t.network.ClockLeadMs())
 		if marksNothing && s.gap != nil {
@@ -371,7 +372,6 @@ func (s *subscriber) forgottenForPull() int64 {
 	return s.forgotten
 }
 
-// gapForPull returns the value of pull.Gap.
 func (s *subscriber) gapForPull() *pullGap {
 	d := s.gap
 	if d == nil {
@@ -385,48 +385,48 @@ func (s *subscriber) pulled(p *pull) {
 	// From now on, a message that comes back may be one that this session has handed over.
 	s.hasLostHistory = s.hasLostHistory && s.isEmpty()
 	switch d := p.Gap; {
-	case d != nil && (s.gap == nil || s.gap.stamp != s.header.Follows):
+	case d != nil && (s.gap == nil || s.gap.connect != s.header.Follows):
 		followed := d.at(s.t.rt.Mono())
-		followed.stamp = s.header.Follows
+		followed.connect = s.header.Follows
 		s.beginGap(followed)
-	case d == nil && s.gap != nil && s.gap.stamp == s.header.Follows:
+	case d == nil && s.gap != nil && s.gap.connect == s.header.Follows:
 		s.clearGap()
 		// The history that has ended the gap may lack what its broker delivered before a restart. The
 		// successor relies on this session to mark such messages before it hands them over.
 		s.forgotten = max(s.forgotten, p.Forgotten)
-		s.applyOffers()
+		s.applyStates()
 	}
 }
 
 // producerLead allows for a producer whose clock is ahead of all brokers' clocks.
 const producerLead = 10 * time.Second
 
-// endGap is called when a late offer has brought a history.
-func (s *subscriber) endGap(o *offer) {
+// endGap ends the session's historyGap if a late session state has brought the missing history.
+func (s *subscriber) endGap(st *sessionState) {
 	d := s.gap
-	if d == nil || o.ConnectTime < d.stamp || o.ConnectTime == standInStamp {
+	if d == nil || st.ConnectTime < d.connect || st.ConnectTime == standInTime {
 		return
 	}
 	for _, l := range s.t.directory.absentListings(s.header.ClientID, s.header.Login) {
-		// A neighbour whose link is still down may have sent this offer through other brokers.
-		hasOffered := !o.isOwn() && o.from.Broker() == l.peer && o.ConnectTime >= l.ConnectTime
-		if !hasOffered || o.Taken { // a session that is taken lacks its successor's history
+		// A neighbour whose link is still down may have sent this state through other brokers.
+		hasSentState := !st.isOwn() && st.from.Broker() == l.peer && st.ConnectTime >= l.ConnectTime
+		if !hasSentState || st.Taken { // a session that is taken lacks its successor's history
 			return
 		}
 	}
-	if o.ConnectTime == d.stamp {
+	if st.ConnectTime == d.connect {
 		// That broker may have restarted long after the subscriber had left it. The subscriber cannot
 		// have had the messages in between.
 		left := s.header.GapBefore + s.t.network.ClockLeadMs()
-		o.Forgotten = min(o.Forgotten, left+producerLead.Milliseconds())
+		st.Forgotten = min(st.Forgotten, left+producerLead.Milliseconds())
 	}
 	s.clearGap()
-	delete(d.followers, o.from.Broker()) // its offer is answered anyway
+	delete(d.followers, st.from.Broker()) // its session state is answered anyway
 	s.endFollowedGaps(d.followers)
 }
 
 // endFollowedGaps repeats the last pulls, now without a gap. The older copies would otherwise give
-// the gap back with their next offers.
+// the gap back with their next session states.
 func (s *subscriber) endFollowedGaps(followers map[message.BrokerID]roaming.Route) {
 	s.t.rt.Soon(func() { // after the caller has stored the history
 		s.WhenStored(func() {
@@ -449,7 +449,6 @@ func (s *subscriber) clearGap() {
 	}
 }
 
-// allDurables returns the subscription and its parts. The subscription may be new to the session.
 func (s *subscriber) allDurables() []*dest.Durable {
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		all, _ := s.durablesOf(sub)

@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/store"
 )
 
-// jmsFilter is the Filter of such a session's subscription.
+// jmsFilter is the Filter of the one subscription in a session of Subscribers.
 const jmsFilter = "jms"
 
 // Subscribers has the durable subscriptions of one broker that follow their subscribers.
@@ -44,7 +44,6 @@ func newSubscriber(s *session) client {
 	return &subscriber{session: s, durableKey: key}
 }
 
-// asSubscriber returns the client of a session of Subscribers, or nil if s is nil.
 func asSubscriber(s *session) *subscriber {
 	if s == nil {
 		return nil
@@ -52,7 +51,7 @@ func asSubscriber(s *session) *subscriber {
 	return s.client.(*subscriber)
 }
 
-// Restore is as in Devices.
+// Restore recreates the sessions from a store's records, like Devices.Restore.
 func (t *Subscribers) Restore(records []store.Record) {
 	stored := t.restore(records, func(*session, string, []byte) error { return errMalformed })
 	for _, s := range append(stored, t.adoptDurables()...) {
@@ -72,32 +71,32 @@ func (t *Subscribers) Claimed(c *roaming.Claim, from roaming.Route, answered fun
 
 // OnSessionMessage implements roaming.Sessions.
 func (t *Subscribers) OnSessionMessage(text []byte, from roaming.Route) (valid bool) {
-	n, valid := t.decode(text, from)
-	if n == nil {
+	m, valid := t.decode(text, from)
+	if m == nil {
 		return valid
 	}
-	if !t.isValid(n) {
+	if !t.isValid(m) {
 		return false
 	}
-	if n.Offer != nil && !t.mayOffer(n, from) {
-		n.Offer = nil // onNote still reports a bridge whose user may not read the subscription
+	if m.State != nil && !t.maySendState(m, from) {
+		m.State = nil // onMessage still reports a bridge whose user may not read the subscription
 	}
-	return t.onNote(n, from)
+	return t.onMessage(m, from)
 }
 
-// isValid reports whether another broker's Subscribers could have sent a note.
-func (t *Subscribers) isValid(n *note) bool {
-	isOfDevice := n.Apart || (n.Holds != nil && n.Holds.Device.Filter != "")
-	if isOfDevice || (n.Offer != nil && !n.Offer.validForSubscriber()) {
+// isValid reports whether another broker's Subscribers could have sent a session message.
+func (t *Subscribers) isValid(m *sessionMessage) bool {
+	isOfDevice := m.Apart || (m.Holds != nil && m.Holds.Device.Filter != "")
+	if isOfDevice || (m.State != nil && !m.State.validForSubscriber()) {
 		return false
 	}
-	o := n.earlyOffer()
-	if o == nil {
+	st := m.earlyState()
+	if st == nil {
 		return true
 	}
-	key := parseSessionID(n.ClientID)
-	isSubscriber := mayFollow(key) && sessionID(key) == n.ClientID && n.Login == ""
-	isWhole := o.validForSubscriber() && len(o.Subscriptions) == 1 && o.Expiry == Never
+	key := parseSessionID(m.ClientID)
+	isSubscriber := mayFollow(key) && sessionID(key) == m.ClientID && m.Login == ""
+	isWhole := st.validForSubscriber() && len(st.Subscriptions) == 1 && st.Expiry == Never
 	return t.outlivesBrokers() && isSubscriber && isWhole
 }
 
@@ -106,7 +105,6 @@ func sessionID(k network.DurableKey) string {
 	return strconv.Quote(k.ClientID) + strconv.Quote(k.Name)
 }
 
-// parseSessionID is the inverse of sessionID.
 func parseSessionID(id string) (k network.DurableKey) {
 	clientID, _ := strconv.QuotedPrefix(id)
 	k.ClientID, _ = strconv.Unquote(clientID)
@@ -126,13 +124,12 @@ func subscriptionOf(info *message.ConsumerInfo) *Subscription {
 		Selector: info.Selector, NoLocal: info.NoLocal, Durable: info.SubscriptionName}
 }
 
-// definitionOf identifies what a subscriber has asked for.
+// definitionOf returns a subscription's definition: a hash of its topic, selector and noLocal.
 func definitionOf(sub *Subscription) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %t", sub.Topic, sub.Selector, sub.NoLocal))
 	return fmt.Sprintf("%x", sum[:16])
 }
 
-// loginFor returns the Login of a subscription's claims.
 func (t *Subscribers) loginFor(sub *Subscription) string {
 	if t.network.Scope() == roaming.Durables {
 		return definitionOf(sub)
@@ -140,15 +137,15 @@ func (t *Subscribers) loginFor(sub *Subscription) string {
 	return ""
 }
 
-// validForSubscriber reports whether a session of Subscribers could have made an offer.
-func (o *offer) validForSubscriber() bool {
-	for _, sub := range o.Subscriptions {
+// validForSubscriber reports whether a session of Subscribers could have sent a session state.
+func (st *sessionState) validForSubscriber() bool {
+	for _, sub := range st.Subscriptions {
 		_, err := selector.Parse(sub.Selector)
 		if err != nil || sub.Filter != jmsFilter || !sub.ownsDurable() || sub.topic().IsAdvisory() {
 			return false
 		}
 	}
-	return len(o.Subscriptions) <= 1 && len(o.Flights) == 0 && len(o.Received) == 0 && o.Born == 0
+	return len(st.Subscriptions) <= 1 && len(st.Flights) == 0 && len(st.Received) == 0 && st.Born == 0
 }
 
 // adoptDurables makes sessions for the subscriptions that have none, and returns them. They are
@@ -173,9 +170,9 @@ func (t *Subscribers) adoptDurables() (created []*session) {
 func (t *Subscribers) adoptDurable(d *dest.Durable) *session {
 	s := t.create(sessionID(d.Key))
 	sub := subscriptionOf(d.ConsumerInfo())
-	sub.ConnectTime = someStamp
+	sub.ConnectTime = someTime
 	s.header.Expiry = Never
-	s.header.ConnectTime = someStamp
+	s.header.ConnectTime = someTime
 	s.header.User = d.OwnerName()
 	s.header.Login = t.loginFor(sub)
 	s.set(sub)
@@ -262,12 +259,12 @@ func (t *Subscribers) open(cl *claim) error {
 	delete(t.claims, id)
 	defer t.network.Release(id)
 	s := asSubscriber(t.byClientID[id])
-	cl.kept = append(t.ownKeptOffers(cl), cl.kept...)
-	foundNothing := s == nil && cl.wanted == nil && len(cl.offers) == 0 && len(cl.kept) == 0
+	cl.kept = append(t.ownKeptStates(cl), cl.kept...)
+	foundNothing := s == nil && cl.wanted == nil && len(cl.states) == 0 && len(cl.kept) == 0
 	if c.Closed || t.rt.Stopping() || foundNothing {
 		return nil // a session that has left for this claim waits for the next
 	}
-	if err := cl.dropForeignOffers(s); err != nil {
+	if err := cl.dropForeignStates(s); err != nil {
 		return err
 	}
 	resumed := s != nil
@@ -285,7 +282,7 @@ func (t *Subscribers) open(cl *claim) error {
 	return nil
 }
 
-// afterCommand handles a session for which no consumer has been opened.
+// afterCommand advertises or ends a session for which the client's command has opened no consumer.
 func (t *Subscribers) afterCommand(s *subscriber) {
 	if t.byClientID[s.header.ClientID] != s.session || s.conn != nil {
 		return
@@ -304,12 +301,12 @@ func (t *Subscribers) Opened(d *dest.Durable, c *conn.Conn) {
 		return
 	}
 	s.conn = c
-	// No late offer can end the subscription of a connected session, which has the session's stamp.
+	// No late session state can end the subscription, because it has the session's own connect time.
 	s.front = Front{Removed: func(string) {}}
 	d.History = consumerHistory{s, d}
 	if s.subscriptions[jmsFilter] == nil { // d is new
 		s.applyGap()
-		s.applyOffers()
+		s.applyStates()
 	}
 	if sub := s.subscriptions[jmsFilter]; sub == nil || sub.ConnectTime != s.header.ConnectTime {
 		s.subscribe(subscriptionOf(d.ConsumerInfo()))

@@ -71,8 +71,8 @@ type table struct {
 	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
 	byClientID map[string]*session
 	directory  directory
-	fragments  fragments
-	groups     map[string]*group // by the name of the shared subscription
+	fragments  map[message.BrokerID][]byte // incomplete session messages, by sender
+	groups     map[string]*group           // by the name of the shared subscription
 	// evacuated has the sessions that a stopping broker waits for. It is nil before BeginEvacuation.
 	evacuated map[*session]bool
 }
@@ -80,12 +80,10 @@ type table struct {
 func newTable(d Deps, cfg Config, r records) *table {
 	cfg.FollowTimeout = cmp.Or(cfg.FollowTimeout, defaultFollowTimeout)
 	t := &table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
-		handovers: d.Handovers, cfg: cfg, records: r, claims: map[string]*claim{},
+		handovers: d.Handovers, access: d.Access, advertise: d.Advertise, cfg: cfg, records: r,
+		claims: map[string]*claim{}, fragments: map[message.BrokerID][]byte{},
 		twins: map[string]int64{}, byClientID: map[string]*session{}, groups: map[string]*group{}}
-	t.fragments = fragments{}
 	t.directory = newDirectory(t)
-	t.access = d.Access
-	t.advertise = d.Advertise
 	d.Network.Directory().Retired.Add(func(p network.KnownPeer) { t.adoptFrom(p.ID) })
 	if cfg.LastRun && t.outlivesBrokers() {
 		t.yieldAfter(firstYield, 0)
@@ -96,8 +94,8 @@ func newTable(d Deps, cfg Config, r records) *table {
 // outlivesBrokers reports whether a session is independent of its last broker (roamingClients).
 func (t *table) outlivesBrokers() bool { return t.rt.Roaming }
 
-// isMQTT is false for the table of Subscribers. It is for the few rules that differ where there may
-// be no session, above all in the directory. Any other difference belongs to a session's client.
+// isMQTT is false for the table of Subscribers. Use it only for rules that apply where there may be
+// no session, above all in the directory. Any other difference belongs in the interface client.
 func (t *table) isMQTT() bool { return t.records == mqttRecords }
 
 // liveSource returns the source that gets what is published on this broker.

@@ -8,24 +8,25 @@ import (
 	"hopwire/internal/broker/network/roaming"
 )
 
-// someStamp is the least value of lineage.Merged after a merge. A native session has no stamp.
-const someStamp roaming.ConnectTime = 1
+// someTime is the least value of lineage.Merged after a merge. A native session has no connect
+// time.
+const someTime roaming.ConnectTime = 1
 
 // takeOver makes a session that has just got its connection the successor of all others. resumed
-// says whether it existed before. It returns the offers that it has merged, oldest first, and the
-// one whose state it has inherited. inherited is nil if the client was on this broker last.
-func (s *session) takeOver(x *claim, resumed bool) (merged []*offer, inherited *offer) {
+// says whether it existed before. It returns the states that it has merged, oldest first, and the
+// last, which it has inherited. last is nil if the client was on this broker last.
+func (s *session) takeOver(x *claim, resumed bool) (merged []*sessionState, last *sessionState) {
 	h := &s.header
 	before := h.lineage
-	offers := s.usableOffers(x)
-	s.history.mergeEnded(offers...)
-	s.dropPresumed(offers...)
-	own := &offer{ConnectTime: h.ConnectTime, Taken: h.Taken}
-	// The session's own state competes with the offers by its stamp.
-	hasBeenElsewhere := len(offers) > 0 || h.left()
+	states := s.usableStates(x)
+	s.history.mergeEnded(states...)
+	s.dropPresumed(states...)
+	own := &sessionState{ConnectTime: h.ConnectTime, Taken: h.Taken}
+	// The session's own state competes with the received ones by its connect time.
+	hasBeenElsewhere := len(states) > 0 || h.left()
 	if resumed && hasBeenElsewhere {
 		s.describe(own)
-		offers = append(offers, own)
+		states = append(states, own)
 	}
 	h.Login = x.Login
 	h.ConnectTime = x.ConnectTime
@@ -44,31 +45,32 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*offer, inherited *
 	if before.left() {
 		s.announceAll()
 	}
-	if len(offers) == 0 {
+	if len(states) == 0 {
 		s.resumeArrival(nil)
 		return nil, nil
 	}
-	slices.SortStableFunc(offers, compareOffers)
-	latest := offers[len(offers)-1]
+	slices.SortStableFunc(states, compareStates)
+	latest := states[len(states)-1]
 	if latest == own && !before.left() {
 		// The client was here last. The others are older copies, whose messages have no place in the
 		// order any more.
-		merged = offers[:len(offers)-1]
-		for _, o := range merged {
-			s.merge(o)
+		merged = states[:len(states)-1]
+		for _, st := range merged {
+			s.merge(st)
 		}
-		s.resumeArrival(offers)
+		s.resumeArrival(states)
 		return merged, nil
 	}
 	s.endMove()
-	s.inherit(offers, own, &before)
+	s.inherit(states, own, &before)
 	s.arrive()
-	s.resumeArrival(offers)
-	return offers, latest
+	s.resumeArrival(states)
+	return states, latest
 }
 
-// compareOffers orders offers by age. A stand-in comes before the session whose stamp it has.
-func compareOffers(a, b *offer) int {
+// compareStates orders session states by age. A stand-in comes before the session that it stands
+// for.
+func compareStates(a, b *sessionState) int {
 	switch {
 	case a.ConnectTime != b.ConnectTime || a.Partial == b.Partial:
 		return cmp.Compare(a.ConnectTime, b.ConnectTime)
@@ -78,30 +80,30 @@ func compareOffers(a, b *offer) int {
 	return 1
 }
 
-// usableOffers returns the offers of sessions that still exist and that no clean start has ended.
-func (s *session) usableOffers(x *claim) (usable []*offer) {
-	for _, o := range x.offers {
-		if o.Expiry > 0 && o.ConnectTime >= x.Born && s.accepts(o) {
-			usable = append(usable, o)
+// usableStates returns the states of sessions that still exist and that no clean start has ended.
+func (s *session) usableStates(x *claim) (usable []*sessionState) {
+	for _, st := range x.states {
+		if st.Expiry > 0 && st.ConnectTime >= x.Born && s.accepts(st) {
+			usable = append(usable, st)
 		}
 	}
 	return usable
 }
 
-// accepts reports whether the session's user may take an offer, and the bridges' users may read all
-// that the offer and the session have.
-func (s *session) accepts(o *offer) bool {
-	if !s.client.permits(o) {
+// accepts reports whether the session's user may take a session state, and the bridges' users may
+// read all that the state and the session have.
+func (s *session) accepts(st *sessionState) bool {
+	if !s.client.permits(st) {
 		return false
 	}
-	return !slices.ContainsFunc(slices.Concat(o.Subscriptions, s.Subscriptions()),
-		func(sub *Subscription) bool { return !s.isReadable(sub, o.from) })
+	return !slices.ContainsFunc(slices.Concat(st.Subscriptions, s.Subscriptions()),
+		func(sub *Subscription) bool { return !s.isReadable(sub, st.from) })
 }
 
-// inherit gives the session the state of the last of some offers, and the subscriptions and sources
-// of those that no successor has taken yet. own describes the session itself.
-func (s *session) inherit(offers []*offer, own *offer, before *lineage) {
-	h, latest := &s.header, offers[len(offers)-1]
+// inherit gives the session the last of some session states, and the subscriptions and sources of
+// those that no successor has taken yet. own describes the session itself.
+func (s *session) inherit(states []*sessionState, own *sessionState, before *lineage) {
+	h, latest := &s.header, states[len(states)-1]
 	h.Expiry = latest.Expiry // the session must be stored, whatever its new connection asks for
 	h.Partial = latest.Partial
 	s.save()
@@ -109,13 +111,13 @@ func (s *session) inherit(offers []*offer, own *offer, before *lineage) {
 		s.replaceSubscriptions(latest, own.Taken && !latest.Partial)
 	}
 	var sources []source
-	for _, o := range offers {
-		h.Merged = max(h.Merged, latest.ConnectTime, someStamp)
-		s.merge(o)
+	for _, st := range states {
+		h.Merged = max(h.Merged, latest.ConnectTime, someTime)
+		s.merge(st)
 		// No successor has this older copy among its sources, so its messages go first.
-		unclaimed := !o.Taken && !slices.Contains(latest.Sources, o.Sources[0])
-		if o == latest || unclaimed {
-			sources = append(sources, o.Sources...)
+		unclaimed := !st.Taken && !slices.Contains(latest.Sources, st.Sources[0])
+		if st == latest || unclaimed {
+			sources = append(sources, st.Sources...)
 		}
 	}
 	live := s.t.liveSource()
@@ -125,7 +127,7 @@ func (s *session) inherit(offers []*offer, own *offer, before *lineage) {
 	sources = sources[:min(len(sources), maxSources)]
 	for _, sub := range s.durableSubscriptions() {
 		s.makeRoom(sub, before.ConnectTime)
-		// A frozen part that no offer lists must be drained too.
+		// A frozen part that no session state lists must be drained too.
 		for _, p := range s.subscriptions[sub.Filter].Parts {
 			isListed := slices.ContainsFunc(sources, func(x source) bool {
 				return x.Broker == live.Broker && x.ConnectTime == p.ConnectTime
@@ -142,25 +144,25 @@ func (s *session) inherit(offers []*offer, own *offer, before *lineage) {
 	}
 }
 
-// replaceSubscriptions gives the session the subscriptions of an offer. If outdated is set, it
-// loses the subscriptions that the offer does not have.
-func (s *session) replaceSubscriptions(o *offer, outdated bool) {
-	offered := map[string]bool{}
-	for _, sub := range o.Subscriptions {
-		offered[sub.Filter] = true
+// replaceSubscriptions gives the session the subscriptions of a session state. If outdated is set,
+// it loses the subscriptions that the state does not have.
+func (s *session) replaceSubscriptions(st *sessionState, outdated bool) {
+	received := map[string]bool{}
+	for _, sub := range st.Subscriptions {
+		received[sub.Filter] = true
 		s.adopt(sub)
 	}
 	for _, sub := range s.Subscriptions() {
-		if outdated && !offered[sub.Filter] {
+		if outdated && !received[sub.Filter] {
 			s.remove(sub)
 		}
 	}
 }
 
 // adopt adds another broker's subscription. One that exists keeps the place of its messages.
-func (s *session) adopt(offered *Subscription) *Subscription {
-	sub := offered.portable()
-	old := s.subscriptions[offered.Filter]
+func (s *session) adopt(received *Subscription) *Subscription {
+	sub := received.portable()
+	old := s.subscriptions[received.Filter]
 	if old != nil && old.KeepsOwn() {
 		sub.Topic = old.Topic
 		sub.Durable = old.Durable
@@ -177,79 +179,84 @@ func (s *session) adopt(offered *Subscription) *Subscription {
 	return s.subscriptions[sub.Filter]
 }
 
-// missing returns the subscriptions of an offer that the session lacks and has not ended itself.
-func (s *session) missing(o *offer) []*Subscription {
-	// The session descends from such an offer, so the client has unsubscribed whatever it lacks.
-	inherited := o.Taken && o.ConnectTime <= s.header.Merged
-	return slices.DeleteFunc(slices.Clone(o.Subscriptions), func(sub *Subscription) bool {
+// missing returns the subscriptions of a session state that the session lacks and has not ended
+// itself.
+func (s *session) missing(st *sessionState) []*Subscription {
+	// This session has merged that one, so the client has unsubscribed any filter that is missing
+	// here.
+	inherited := st.Taken && st.ConnectTime <= s.header.Merged
+	return slices.DeleteFunc(slices.Clone(st.Subscriptions), func(sub *Subscription) bool {
 		return inherited || s.subscriptions[sub.Filter] != nil
 	})
 }
 
-// merge takes from an offer the missing subscriptions, which it returns, and the consumed messages.
-func (s *session) merge(o *offer) (added []*Subscription) {
-	for _, sub := range s.missing(o) {
+// merge takes from a session state the missing subscriptions, which it returns, and the consumed
+// messages.
+func (s *session) merge(st *sessionState) (added []*Subscription) {
+	for _, sub := range s.missing(st) {
 		added = append(added, s.adopt(sub))
 	}
-	s.header.Merged = max(s.header.Merged, o.ConnectTime, someStamp)
-	s.header.Born = max(s.header.Born, o.Born)
-	s.history.merge(o.Consumed)
-	s.header.Generation = max(s.header.Generation, o.Generation)
-	if !o.Asks { // a released broker ends its session without a word
-		s.continueFrom(o.topics())
+	s.header.Merged = max(s.header.Merged, st.ConnectTime, someTime)
+	s.header.Born = max(s.header.Born, st.Born)
+	s.history.merge(st.Consumed)
+	s.header.Generation = max(s.header.Generation, st.Generation)
+	if !st.Asks { // an older release ends its session without a word
+		s.continueFrom(st.topics())
 	}
 	return added
 }
 
-// onLateOffer handles an offer that comes after the claim.
-func (s *session) onLateOffer(o *offer) {
+// onLateState handles a session state that comes after the claim.
+func (s *session) onLateState(st *sessionState) {
 	switch h := &s.header; {
-	case o.Expiry == 0 || o.ConnectTime >= h.ConnectTime || !s.accepts(o):
-	case o.ConnectTime < h.Born: // the claim tells its broker that a clean start has ended it
-		s.t.network.Answer(o.from, s.claim())
+	case st.Expiry == 0 || st.ConnectTime >= h.ConnectTime || !s.accepts(st):
+	case st.ConnectTime < h.Born: // the claim tells its broker that a clean start has ended it
+		s.t.network.Answer(st.from, s.claim())
 	default:
-		s.client.acceptLate(o)
+		s.client.acceptLate(st)
 	}
 }
 
-// mergeLate merges a late offer, and pulls its messages. New subscriptions need the rights of the
-// client, so an offer that has some is left for the next connect if the client is offline.
-func (s *session) mergeLate(o *offer) (added []*Subscription, isMerged bool) {
-	isMerged = s.conn != nil || len(s.missing(o)) == 0
+// mergeLate merges a late session state, and pulls its messages. New subscriptions need the
+// permissions of the client, so a state that has some is left for the next connect if the client is
+// offline.
+func (s *session) mergeLate(st *sessionState) (added []*Subscription, isMerged bool) {
+	isMerged = s.conn != nil || len(s.missing(st)) == 0
 	if isMerged {
-		added = s.merge(o)
+		added = s.merge(st)
 	}
 	s.history.unsettle()
 	s.save()
 	if isMerged {
-		s.resumeArrival([]*offer{o})
+		s.resumeArrival([]*sessionState{st})
 	}
 	return added, isMerged
 }
 
-// dropPresumed removes, from the session and from offers, the presumed filters that a whole copy of
-// the session lacks although it is as recent as their listing. The client had unsubscribed them.
-func (s *session) dropPresumed(offers ...*offer) {
-	if len(offers) == 0 {
+// dropPresumed removes the filters with Subscription.Presumed from the session and from states, if
+// a complete copy of the session lacks them and is as recent as their listing. The client had
+// unsubscribed them.
+func (s *session) dropPresumed(states ...*sessionState) {
+	if len(states) == 0 {
 		return
 	}
-	own := &offer{ConnectTime: s.header.ConnectTime, Partial: s.header.Partial,
+	own := &sessionState{ConnectTime: s.header.ConnectTime, Partial: s.header.Partial,
 		Subscriptions: s.Subscriptions()}
-	filters := map[*offer]map[string]bool{}
+	filters := map[*sessionState]map[string]bool{}
 	confirmed := map[string]roaming.ConnectTime{} // by filter: the latest copy not presuming it
-	for _, o := range append([]*offer{own}, offers...) {
-		filters[o] = map[string]bool{}
-		for _, sub := range o.Subscriptions {
-			filters[o][sub.Filter] = true
+	for _, st := range append([]*sessionState{own}, states...) {
+		filters[st] = map[string]bool{}
+		for _, sub := range st.Subscriptions {
+			filters[st][sub.Filter] = true
 			if sub.Presumed == 0 {
-				confirmed[sub.Filter] = max(confirmed[sub.Filter], o.ConnectTime)
+				confirmed[sub.Filter] = max(confirmed[sub.Filter], st.ConnectTime)
 			}
 		}
 	}
 	isRefuted := func(sub *Subscription) bool {
-		for o, has := range filters {
-			isRecent := o.ConnectTime >= max(sub.Presumed, confirmed[sub.Filter])
-			if sub.Presumed != 0 && isRecent && !o.Partial && !has[sub.Filter] {
+		for st, has := range filters {
+			isRecent := st.ConnectTime >= max(sub.Presumed, confirmed[sub.Filter])
+			if sub.Presumed != 0 && isRecent && !st.Partial && !has[sub.Filter] {
 				return true
 			}
 		}
@@ -261,7 +268,7 @@ func (s *session) dropPresumed(offers ...*offer) {
 			s.tellEarlierBrokers()
 		}
 	}
-	for _, o := range offers {
-		o.Subscriptions = slices.DeleteFunc(o.Subscriptions, isRefuted)
+	for _, st := range states {
+		st.Subscriptions = slices.DeleteFunc(st.Subscriptions, isRefuted)
 	}
 }

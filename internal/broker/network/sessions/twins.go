@@ -21,18 +21,16 @@ import (
 
 const (
 	// Twins are suspected when two brokers take a client id from each other's open connection
-	// suspectRounds times in a row, each within roundTime. Released brokers take a streak of 6 for
+	// suspectRounds times in a row, each within roundTime. Older releases take a streak of 6 for
 	// proof. They never see one, because a probe ends the streak.
 	suspectRounds = 5
 	roundTime     = time.Minute
-	// They are also suspected when a packet arrives this long after a newer connection has opened.
+	// Twins are also suspected when a packet arrives this long after a newer connection has opened.
 	twinMargin = 5 * time.Second
 	// apartTime is how long the sessions of twins stay where they are.
 	apartTime = 24 * time.Hour
-	// maxTwins limits table.twins.
-	maxTwins = 100_000
-	// maxSites limits Subscription.Sites.
-	maxSites = 8
+	maxTwins  = 100_000
+	maxSites  = 8
 	// subscribeTime is how long a device is given to subscribe to all of its filters again, so that
 	// none of them loses its backlog by being taken for the twin's.
 	subscribeTime = 5 * time.Second
@@ -44,17 +42,16 @@ type takeoverStreak struct {
 	rounds int
 }
 
-// streakOf returns the streak that the offers of a connect continue.
-func streakOf(offers []*offer) (streak takeoverStreak) {
-	for _, o := range offers {
-		if o.Rounds > 0 {
-			streak = takeoverStreak{o.from.Broker(), o.Rounds}
+// streakOf returns the streak that the session states of a connect continue.
+func streakOf(states []*sessionState) (streak takeoverStreak) {
+	for _, st := range states {
+		if st.Rounds > 0 {
+			streak = takeoverStreak{st.from.Broker(), st.Rounds}
 		}
 	}
 	return streak
 }
 
-// probe asks whether a connection is alive.
 type probe struct {
 	id      uint16
 	rival   message.BrokerID
@@ -94,7 +91,7 @@ func (s *Device) probeForTwin(c *roaming.Claim, from roaming.Route, answered fun
 	}
 	s.probe.waiting = append(s.probe.waiting, func() {
 		if s.t.isApart(c.ClientID) {
-			s.send(from, note{Apart: true})
+			s.send(from, sessionMessage{Apart: true})
 		}
 		s.devices.Claimed(c, from, answered)
 	})
@@ -107,7 +104,7 @@ func (s *Device) startProbe(c *roaming.Claim) {
 	}
 	wait := twinMargin
 	if c.State == roaming.Connecting {
-		wait = roaming.AnswerTime / 2 // the other half is for the offer
+		wait = roaming.AnswerTime / 2 // the other half is for the session state
 	}
 	p.timer = s.t.rt.After(wait, p.end)
 	s.probe = p
@@ -207,8 +204,9 @@ func (s *Device) hasSubscribedHere() bool {
 
 // partFromTwin ends the subscriptions that the twin has made.
 //
-// If the client has made none on this broker, it may have made those itself before it moved here,
-// so they stay. The client is disconnected instead, and its next CONNACK asks it to subscribe.
+// If the client has made no subscription on this broker, it may have made those itself before it
+// moved here, so they stay. The client is disconnected instead, and its next CONNACK asks it to
+// subscribe.
 func (s *Device) partFromTwin() {
 	foreign := s.twinsFilters()
 	switch {

@@ -13,7 +13,6 @@ import (
 // willDivisor limits the total size of delayed wills to memoryUsage / willDivisor.
 const willDivisor = 4
 
-// wills is what Devices knows of all wills.
 type wills struct {
 	delayedBytes int64 // total size of the wills whose delay is running
 
@@ -29,7 +28,7 @@ type Will struct {
 	Delay   time.Duration
 }
 
-// WillSender publishes a will with the rights of its connection. It calls settled in the write
+// WillSender publishes a will with the permissions of its connection. It calls settled in the write
 // group that stores the message, or when the message is refused.
 type WillSender = func(m *message.Message, settled func())
 
@@ -50,7 +49,7 @@ func (s *Device) settleWill(c *conn.Conn) {
 	s.DropWill()
 }
 
-// setWill is called for each connection, once it has its stamp and expiry. w may be nil.
+// setWill is called for each connection, once it has its connect time and expiry. w may be nil.
 func (s *Device) setWill(w *Will, send WillSender) {
 	s.devices.settleRestoredWills(s.header.ClientID, s.conn.Principal.User, w)
 	if w != nil {
@@ -59,7 +58,6 @@ func (s *Device) setWill(w *Will, send WillSender) {
 	}
 }
 
-// startWillDelay is called when the connection has closed.
 func (s *Device) startWillDelay() {
 	w := s.will
 	if w == nil {

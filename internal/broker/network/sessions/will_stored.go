@@ -38,7 +38,6 @@ const (
 // willFormat is the version of willRecord. It changes only if a new field must not be ignored.
 const willFormat = 1
 
-// willRecord is the value of a will's record.
 type willRecord struct {
 	Format   int    `json:"format"`
 	ClientID string `json:"clientId"`
@@ -73,7 +72,6 @@ type WillDeps struct {
 	Sender func(clientID string, as message.Principal) WillSender
 }
 
-// storeWill writes the record of the session's will.
 func (s *Device) storeWill() {
 	t, w := s.devices, s.will
 	if !t.rt.Persistent {
@@ -106,7 +104,6 @@ func (s *Device) storeWill() {
 	t.journal.AllowLinger()
 }
 
-// willDelay returns how long after the end of the connection the will is due.
 func (s *Device) willDelay() time.Duration {
 	delay := min(s.will.Delay, time.Duration(s.header.Expiry)*time.Second)
 	if timeout := s.t.cfg.OfflineTimeout; timeout > 0 {
@@ -151,8 +148,8 @@ func (t *Devices) RestoreWills(records []store.Record, d WillDeps) {
 	})
 }
 
-// releaseWills lets each will wait for the rest of its delay. That of a connection which was open
-// at a crash runs from the start, which is in ms since the epoch.
+// releaseWills lets each will wait for the rest of its delay. If the connection was open at a
+// crash, the delay runs from started, in ms since the epoch.
 func (t *Devices) releaseWills(all []*restoredWill, started int64) {
 	n := min(len(all), willSlice)
 	for _, w := range all[:n] {
@@ -192,7 +189,7 @@ func (w *restoredWill) claim() roaming.Claim {
 // settleRestoredWills ends the restored wills of a client id that connects. next may be nil.
 func (t *Devices) settleRestoredWills(clientID, login string, next *Will) {
 	for _, w := range slices.Clone(t.wills.restored[clientID]) {
-		// As between brokers, a will for another topic may mean another device.
+		// As in roaming.Network.IsStaleWill, a will for another topic may mean another device.
 		sameTopic := next == nil || next.Message.Destination == w.message.Destination
 		returned := w.Login == login && sameTopic
 		t.endRestored(w, !returned)
@@ -227,8 +224,8 @@ func (t *Devices) endRestored(w *restoredWill, publish bool) {
 	t.wills.deps.Sender(w.ClientID, as)(m, func() { t.deleteWill(w.key) })
 }
 
-// noteRetainedStatus learns of the connection that has published a topic's retained message. That
-// outlasts the memory of the broker to which it was published.
+// noteRetainedStatus tells package roaming which connection has published a topic's retained
+// message. The message outlasts what the brokers remember of that connection.
 func (t *Devices) noteRetainedStatus(topic message.Destination) {
 	if d := t.dests.Find(topic); d != nil && d.Retained() != nil {
 		t.network.IsStaleWill(d.Retained())

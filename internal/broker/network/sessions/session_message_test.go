@@ -29,7 +29,7 @@ func TestTheRecordsOfAMovingSessionKeepTheirForm(t *testing.T) {
 	}
 }
 
-func TestAnOfferHasOnlyWhatItsClientCouldHaveMade(t *testing.T) {
+func TestASessionStateHasOnlyWhatItsClientCouldHaveMade(t *testing.T) {
 	const queue = `{"filter":"t","topic":"VirtualTopic.t","queue":`
 	for text, want := range map[string]bool{
 		`{"stamp":1,"expiry":1,"sources":[{"broker":"a"}]}`: true,
@@ -46,8 +46,8 @@ func TestAnOfferHasOnlyWhatItsClientCouldHaveMade(t *testing.T) {
 		`{"subscriptions":[` + queue + `"Consumer.e:AT_LEAST_ONCE.VirtualTopic.t"}]}`: false,
 		`{"subscriptions":[` + queue + `"Consumer.d:AT_LEAST_ONCE.VirtualTopic.t"}]}`: true,
 	} {
-		var o offer
-		if err := json.Unmarshal([]byte(text), &o); err != nil || o.valid("d") != want {
+		var st sessionState
+		if err := json.Unmarshal([]byte(text), &st); err != nil || st.valid("d") != want {
 			t.Errorf("%s: valid is %v (%v)", text, !want, err)
 		}
 	}
