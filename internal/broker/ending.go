@@ -77,7 +77,7 @@ func (c *Connection) Gone() {
 		c.sender.Disconnected(false)
 	}
 	if c.sender.HasRecalls() && c.transactions.Any() {
-		// A commit may be waiting for the send right of a message group. A client that asks for no
+		// A commit may be waiting for the send grant of a message group. A client that asks for no
 		// confirmation may close its socket directly after the commit, and expects no rollback.
 		c.conn.IsGone = true
 		c.conn.Out.Cut()

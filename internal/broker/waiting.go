@@ -63,7 +63,7 @@ func endsConnection(cmd message.Command) bool {
 }
 
 // endAfterRecalls holds back a command that ends the connection, while earlier commands wait for
-// the send right of a message group. The end would roll back a waiting commit, and the client's
+// the send grant of a message group. The end would roll back a waiting commit, and the client's
 // next connection could overtake a waiting send.
 func (c *Connection) endAfterRecalls(cmd message.Command) {
 	c.suspend()

@@ -133,7 +133,7 @@ func newSearchedChurn(seed uint64) *churn {
 	return c
 }
 
-// addStayingSenders lets brokers win send rights, and lose them with the next message.
+// addStayingSenders lets brokers win send grants, and lose them with the next message.
 func (c *churn) addStayingSenders() {
 	if !c.isExclusive && c.random.IntN(2) == 0 { // nobody keeps the right for the whole queue
 		c.add("send %s Q n=20 every=30ms group=own%d as P%[2]d", c.pick(c.brokers...), len(c.lines))

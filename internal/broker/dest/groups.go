@@ -23,7 +23,7 @@ type MessageGroups interface {
 	Deepened(d *Destination, e *queue.Entry)
 	// Loaded is called for the entries that have been paged in.
 	Loaded(d *Destination, page []*queue.Entry)
-	// Recall is Registry.RecallSendRights for one queue.
+	// Recall is Registry.RecallSendGrants for one queue.
 	Recall(d *Destination, m *message.Message, w Awaiter)
 	// Announce is Target.Announce for a queue with a queue.Order.
 	Announce(to Target, await func() (confirm func()))
@@ -51,9 +51,9 @@ type Awaiter interface {
 	Await() (proceed func())
 }
 
-// RecallSendRights is called before a client's message is added to its destinations. It makes w
+// RecallSendGrants is called before a client's message is added to its destinations. It makes w
 // wait for each queue in which another broker may be confirming messages of the same group.
-func (r *Registry) RecallSendRights(m *message.Message, w Awaiter) {
+func (r *Registry) RecallSendGrants(m *message.Message, w Awaiter) {
 	switch d := r.Find(m.Destination); {
 	case d == nil:
 		for _, name := range r.Expand(m.Destination) {

@@ -2,8 +2,8 @@ package ingress
 
 import "hopwire/internal/broker/lists"
 
-// With roamingClients, another broker may hold the right to confirm the messages of a group at once
-// (package network/groups). A send or a commit then waits until that right has been recalled. The
+// With roamingClients, another broker may hold a grant to confirm the messages of a group at once
+// (package network/groups). A send or a commit then waits until that grant has been recalled. The
 // send waits in the list of its connection's resends, and so do the sends that follow either.
 
 // Recall is that wait, for one send or one commit.
@@ -68,12 +68,12 @@ func (r *Recall) end() {
 }
 
 // awaitsRecall reports whether a client's send must wait. The first call begins the recall. A send
-// in a transaction needs none, because it gets its stamp at the commit.
+// in a transaction needs none, because it gets its order time at the commit.
 func (s *Send) awaitsRecall() bool {
 	sd := s.sender
 	if !s.recall.hasBegun && s.tx == nil && s.purpose == Now {
 		s.recall = Recall{hasBegun: true, sender: sd}
-		s.in.dests.RecallSendRights(s.Message, &s.recall)
+		s.in.dests.RecallSendGrants(s.Message, &s.recall)
 	}
 	return s.recall.left > 0 || sd.recalls.commits > 0
 }
@@ -90,7 +90,7 @@ func (in *Ingress) AwaitsRecall(r *Recall, sends []*Send, retry func()) bool {
 		r.sender = sends[0].sender
 		for _, s := range sends {
 			if s.purpose == Now {
-				in.dests.RecallSendRights(s.Message, r)
+				in.dests.RecallSendGrants(s.Message, r)
 			}
 		}
 	}

@@ -19,8 +19,8 @@ const (
 	spanBytes   = 17
 )
 
-// Span says that no message of a queue with From <= sequence < To has a stamp before Oldest. After
-// a restart, package network/groups thus knows which parts of a backlog it need not read yet.
+// Span says that no message of a queue with From <= sequence < To has an order time before Oldest.
+// After a restart, package network/groups thus knows which parts of a backlog it need not read yet.
 type Span struct {
 	From, To uint64
 	Oldest   int64

@@ -13,15 +13,16 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// This file keeps the index of a deep queue small. The index has the places of the messages that
-// are due next. The rest of the backlog is divided into blocks, of which only the oldest stamp is
+// This file keeps the index of a deep queue small. The index has only the messages that are due
+// next. The rest of the backlog is divided into blocks, of which only the oldest order time is
 // known. A message waits until the blocks that may have an earlier message of its group have been
-// read, and a census reports a block's stamp as if it were that of a message.
+// read, and a census reports a block's order time as if it were that of a message.
 
 const (
-	// indexedBlocks is the size of the index, in blocks, from which it takes only what is needed.
+	// indexedBlocks is the size, in blocks, above which the index takes only the messages that are
+	// needed.
 	indexedBlocks = 4
-	// maxListed is the number of groups up to which a block lists them.
+	// maxListed is the most groups that a block lists.
 	maxListed = 256
 	// rereadPause is the time between two attempts to read a block.
 	rereadPause = time.Second
@@ -30,13 +31,14 @@ const (
 // block is a range of sequences with queued messages that are not in the index.
 type block struct {
 	journal.Span
-	// groups has the groups of those messages, sorted. It is nil if they may be of any group.
+	// groups has the groups of the block's messages, sorted. It is nil if they may be of any group.
 	groups []key
 	// hasManyGroups means that groups is nil because there were too many to list.
 	hasManyGroups bool
-	// isUnknown means that the range has no stored span. It may then be of any length.
+	// isUnknown means that no journal.Span is stored for the range. It may then be of any length.
 	isUnknown bool
-	// isPassed means that a subscriber has passed the block, and must know its groups.
+	// isPassed means that a subscriber has gone past the block, which must be read to learn its
+	// groups.
 	isPassed bool
 }
 
@@ -47,7 +49,7 @@ func (b *block) mayHave(k key) bool {
 	return isListed || b.groups == nil
 }
 
-// blocks is the part of an index that stands for the messages without a place.
+// blocks is the part of an index that stands for the messages which it does not contain.
 type blocks struct {
 	unread []*block // by sequence
 	// oldestBlocks caches oldestBlock, by the result of startOf.
@@ -59,7 +61,7 @@ type blocks struct {
 	requests []queue.Place
 }
 
-// reading is the progress through one block.
+// reading is the progress of reading one block from the store.
 type reading struct {
 	block *block
 	view  *queue.Browser
@@ -70,7 +72,7 @@ type reading struct {
 // BlockSize implements queue.Order.
 func (o *order) BlockSize() int { return o.dest.GroupBlockSize() }
 
-// divideBacklog begins the index of a deep queue without reading the queue.
+// divideBacklog divides a deep queue into blocks by its stored spans, without reading its messages.
 func (o *order) divideBacklog() {
 	q := o.dest.Queue
 	o.t.pruneSpans(o.dest) // a queue without an order does not delete them as it empties
@@ -92,11 +94,11 @@ func (o *order) divideBacklog() {
 	o.t.Runtime.Soon(o.readAhead)
 }
 
-// addUnknown adds a block about which nothing is stored. At worst its messages have no stamps, and
-// are ordered by their positions; see PlaceOf.
+// addUnknown adds a block about which nothing is stored. At worst its messages have no order times,
+// and are ordered by their positions; see PlaceOf.
 func (o *order) addUnknown(from, to uint64) {
 	if o.dest.Queue.MayHaveIn(from, to) {
-		oldest := o.t.clock.stampOf(int64(message.Position(from)))
+		oldest := o.t.clock.timeOf(int64(message.Position(from)))
 		o.addBlock(&block{Span: journal.Span{From: from, To: to, Oldest: oldest}, isUnknown: true})
 	}
 }
@@ -106,12 +108,10 @@ func (o *order) addBlock(b *block) {
 	clear(o.oldestBlocks)
 }
 
-// blockIndex returns the index of the first block that ends after a sequence.
 func (o *order) blockIndex(seq uint64) int {
 	return sort.Search(len(o.unread), func(i int) bool { return o.unread[i].To > seq })
 }
 
-// blockAt returns the block of a sequence, or nil.
 func (o *order) blockAt(seq uint64) *block {
 	if i := o.blockIndex(seq); i < len(o.unread) && o.unread[i].From <= seq {
 		return o.unread[i]
@@ -155,18 +155,17 @@ func (o *order) oldestBlock(k key, band int) *block {
 	return oldest
 }
 
-// blockBefore returns a block that may have a message of p's group up to p itself, or nil.
+// blockBefore returns an unread block that may have p, or an earlier message of its group, or nil.
 func (o *order) blockBefore(p queue.Place) *block {
 	if b := o.oldestBlock(p.Group, p.Band()); b != nil && b.Oldest <= p.Stamp {
 		return b
 	}
 	if b := o.blockAt(p.Seq); b != nil && b.mayHave(p.Group) {
-		return b // the entry has its stamp from a position on another broker
+		return b // the entry has its order time from a position on another broker
 	}
 	return nil
 }
 
-// mayHaveUnread reports whether any block may have messages of a group.
 func (o *order) mayHaveUnread(k key) bool {
 	for band := range o.dest.Queue.Bands() {
 		if o.oldestBlock(k, band) != nil {
@@ -176,8 +175,8 @@ func (o *order) mayHaveUnread(k key) bool {
 	return false
 }
 
-// noteNewest is called before a new entry is entered. In a deep queue, it makes a block of the
-// entries before it when there are enough.
+// noteNewest is called before a new entry is indexed. In a deep queue, it makes a block of the
+// preceding entries when there are enough.
 func (o *order) noteNewest(p queue.Place) {
 	size, newest := o.BlockSize(), &o.newest[p.Band()]
 	if o.dest.Queue.Len() < int64(size) || o.scan != nil {
@@ -223,8 +222,8 @@ func (o *order) forgetBlocks(isEmpty func(journal.Span) bool) {
 	clear(o.oldestBlocks)
 }
 
-// leaveOut replaces the places of a block's entries by the block. The groups that a subscriber is
-// about to need stay in the index.
+// leaveOut removes a block's entries from the index, and adds the block in their place. The groups
+// that a subscriber is about to need stay in the index.
 func (o *order) leaveOut(b *block, entries []queue.Place) {
 	isNeeded := o.groupsNeededFrom(b)
 	groups := map[key]bool{}
@@ -290,7 +289,7 @@ func (o *order) refill() {
 	}
 }
 
-// read begins to enter the messages of a block, unless another block is being read.
+// read begins to add the messages of a block to the index, unless another block is being read.
 func (o *order) read(b *block) {
 	if o.reading != nil {
 		return
@@ -382,7 +381,7 @@ func (o *order) offerBlocksAgain(k key) {
 	}
 }
 
-// rewindToBlocks takes a subscriber back to the first block of a group that it has passed.
+// rewindToBlocks moves a subscriber back to the first block of a group that it has gone past.
 func (o *order) rewindToBlocks(c *queue.Cursor, k key, band int) {
 	var first *block
 	for _, b := range o.unread[o.blockIndex(message.BandStart(band)):] {

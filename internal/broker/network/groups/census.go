@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// maxCensuses is how many a queue runs at once, so that a sender seldom waits for two.
+	// maxCensuses is how many censuses a queue runs at once, so that a sender seldom waits for two.
 	maxCensuses = 4
 	// maxAsked limits the groups of one census.
 	maxAsked = 2 * queue.Lookahead
 	// The pause before a census is repeated doubles within these limits while no message moves.
 	minPause = 2 * time.Millisecond
 	maxPause = 250 * time.Millisecond
-	// busyPause limits it while another broker reads its store, because senders wait for their turn.
+	// busyPause limits that pause while another broker reads its store, because senders are waiting.
 	busyPause = 20 * time.Millisecond
 	// recheckPause is how often a queue makes sure that its messages go to the right broker.
 	recheckPause = time.Second
@@ -30,10 +30,10 @@ type censuses struct {
 	running  []*census
 	endedAt  time.Duration
 	expected []message.BrokerID // see leaseForMissing
-	// voidBefore is the earliest start of a census whose result still counts.
-	voidBefore stamp
+	// voidBefore discards the results of the censuses that began before it.
+	voidBefore orderTime
 
-	// These are for the next census.
+	// These fields collect what the next census will ask.
 	wanted      []key
 	isWanted    map[key]bool
 	hasNews     bool // see noteChange
@@ -47,9 +47,9 @@ type censuses struct {
 	rechecked map[key]bool
 }
 
-// census is one that this broker has begun.
+// census is a census that this broker has begun.
 type census struct {
-	askedAt       stamp
+	askedAt       orderTime
 	began         time.Duration
 	groups        []key // sorted
 	question      *question
@@ -59,8 +59,8 @@ type census struct {
 	hasConsumers  map[message.BrokerID]bool
 }
 
-// covers reports whether the census asks about a group, and has begun after a stamp.
-func (c *census) covers(k key, s stamp) bool {
+// covers reports whether the census asks about a group, and began after the time s.
+func (c *census) covers(k key, s orderTime) bool {
 	_, isAsked := slices.BinarySearch(c.groups, k)
 	return isAsked && c.askedAt > s
 }
@@ -70,7 +70,6 @@ func newCensuses() censuses {
 		senders: senders{isSent: map[key]bool{}}}
 }
 
-// ask puts a group into the next census.
 func (o *order) ask(k key) {
 	o.groupOf(k)
 	o.want(k)
@@ -84,7 +83,7 @@ func (o *order) want(k key) {
 	}
 }
 
-// askForDeferred is called for a subscriber's first deferred entry, which needs a census.
+// askForDeferred starts a census for a subscriber's first deferred entry, unless one covers it.
 func (o *order) askForDeferred(p queue.Place) {
 	o.groupOf(p.Group)
 	isCovered := slices.ContainsFunc(o.running, func(c *census) bool {
@@ -115,8 +114,8 @@ func (o *order) nextPause() time.Duration {
 	return o.pause
 }
 
-// recheck asks about a group for as long as its messages wait for another broker, which may lose
-// it.
+// recheck repeats the census for a group while its messages wait for another broker, whose consumer
+// may lose the group.
 func (o *order) recheck(k key) {
 	if len(o.rechecked) == 0 {
 		o.t.Runtime.After(recheckPause, o.recheckAll)
@@ -140,7 +139,7 @@ func (o *order) recheckAll() {
 	}
 }
 
-// schedule begins a census in a later event, so that it covers all messages of this one.
+// schedule begins a census in a later event, so that it covers all messages of the present event.
 func (o *order) schedule() {
 	if o.isScheduled || len(o.running) >= maxCensuses || (len(o.wanted) == 0 && !o.forDeferred) {
 		return
@@ -216,7 +215,7 @@ func (o *order) end(c *census, a *answer) {
 			o.wantFor(s)
 		}
 	} else {
-		o.settleRights(c, a.Reports)
+		o.settleGrants(c, a.Reports)
 		defer o.releaseSenders(c)
 	}
 	goOn := func() {
@@ -242,7 +241,6 @@ func (o *order) end(c *census, a *answer) {
 	goOn()
 }
 
-// apply replaces what is known about the groups of a census.
 func (o *order) apply(c *census, reports []report) {
 	now := o.t.Runtime.Mono()
 	slices.SortFunc(reports, func(a, b report) int { return cmp.Compare(a.Broker, b.Broker) })
@@ -296,7 +294,6 @@ func (o *order) apply(c *census, reports []report) {
 	}
 }
 
-// update applies a census to one group.
 func (o *order) update(k key, g *group, c *census, found []sighting) {
 	for _, s := range g.sightings {
 		// The messages of a broker that is away keep their turn, as its consumers keep their groups.
@@ -327,7 +324,8 @@ func (o *order) update(k key, g *group, c *census, found []sighting) {
 	}
 }
 
-// nextByCensus returns where a group's oldest message is going, unless it waits here.
+// nextByCensus returns the broker to which a group's oldest message is going, or "" if it waits
+// here.
 func (o *order) nextByCensus(k key, g *group, c *census) (next message.BrokerID) {
 	if o.hasOwners && o.consumerOf(g) != nil {
 		return ""

@@ -20,15 +20,15 @@ const (
 	maxAnswerBytes   = 64 << 20
 )
 
-// command is the JSON of a command. Without an ID, it says that the sender takes part and is at
-// work. With neither a question nor an answer, it is a marker.
+// command is the JSON of a command. Without an ID, it only shows that the sender takes part and is
+// responsive. With an ID but neither a question nor an answer, it is a marker (flood.go).
 type command struct {
-	Clock    stamp     `json:"clock"`
+	Clock    orderTime `json:"clock"`
 	ID       uint64    `json:"id,omitempty"`
 	Queue    string    `json:"queue,omitempty"`
 	Question *question `json:"question,omitempty"`
 	Answer   *answer   `json:"answer,omitempty"`
-	// KnowsParts is in the first command of a release that follows parties.go and rights.go.
+	// KnowsParts is set in the first command of a release that implements parties.go and grants.go.
 	KnowsParts bool `json:"parts,omitempty"`
 	IsRelinked bool `json:"relinked,omitempty"` // see Table.noteRelink
 	// Markers are the IDs of several markers; see markers.go.
@@ -47,40 +47,40 @@ type question struct {
 	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
 	AsksAll    bool               `json:"all,omitempty"`     // see order.knowsItsPeers
 	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
-	// Number counts the asker's censuses. Those of this queue that are below Oldest have ended.
+	// Number counts the asker's censuses. Its censuses of this queue below Oldest have ended.
 	Number uint64 `json:"number,omitempty"`
 	Oldest uint64 `json:"oldest,omitempty"`
-	// IsNarrow means that it goes only toward brokers with a part in the queue; see parties.go.
+	// IsNarrow means that the question goes only toward brokers with a part in the queue (parties.go).
 	IsNarrow bool `json:"narrow,omitempty"`
 	// Stalls are the messages at which idle subscribers wait for another broker's unread blocks.
-	Stalls []groupStamp `json:"stalls,omitzero"`
+	Stalls []groupTime `json:"stalls,omitzero"`
 	// Selectors are those of the asker's consumers; see selectors.go.
 	Selectors []selectorHash `json:"selectors,omitempty"`
 
-	// Sends are the groups for which a sender waits, sorted. Their send rights end, and so does that
-	// for the whole queue. With RecallsAll, all rights end.
+	// Sends are the groups for which a sender waits, sorted. Other brokers' send grants for these
+	// groups end, and so does that for the whole queue. With RecallsAll, all their grants end.
 	Sends      []key `json:"sends,omitempty"`
 	RecallsAll bool  `json:"recall,omitempty"`
-	// Claims are the send rights that the asker wants. noGroup stands for the whole queue.
+	// Claims are the send grants that the asker wants. noGroup stands for the whole queue.
 	Claims []key `json:"claims,omitempty"`
 
 	// Kept has the oldest stored message of each group on a broker that is stopping. noGroup stands
 	// for all groups.
-	Kept []groupStamp `json:"kept,omitzero"`
+	Kept []groupTime `json:"kept,omitzero"`
 }
 
 // isOlder reports whether release 0.6.0 has asked a question or passed it on. Later releases always
 // send Stalls, even if there are none.
 func (q *question) isOlder() bool { return q.Stalls == nil }
 
-type groupStamp struct {
-	Group key   `json:"group"`
-	Stamp stamp `json:"stamp"`
+type groupTime struct {
+	Group key       `json:"group"`
+	Time  orderTime `json:"stamp"`
 }
 
 type answer struct {
 	Reports []report `json:"reports,omitempty"`
-	// IsIncomplete means that a link has closed or fallen silent during the census.
+	// IsIncomplete means that a link has closed or become unresponsive during the census.
 	IsIncomplete bool `json:"incomplete,omitempty"`
 }
 
@@ -88,14 +88,15 @@ type neighbour struct {
 	*channels.Link
 	parts     channels.Parts
 	takesPart bool
-	// isOverdue means that a census has given up on it. It is not asked again before it has answered.
+	// isOverdue means that a census has given up waiting for the neighbour, which is not asked again
+	// before it has answered.
 	isOverdue bool
 	awaitedBy []*visit
 
 	knowsParts bool
 	hasAsked   bool // since it was last told of a changed link
 	wasAsked   bool // it has been sent the question of a census
-	// askedIn and askedOut are the last question.Asked that it has sent and has been sent.
+	// askedIn and askedOut are the last question.Asked from the neighbour, and to it.
 	askedIn, askedOut []message.BrokerID
 }
 
@@ -103,7 +104,7 @@ func queueNamed(name string) message.Destination {
 	return message.Destination{Kind: message.Queue, Name: name}
 }
 
-// shares reports whether a link carries a queue, and its user has a right to it here.
+// shares reports whether a link carries a queue, and its user has a permission for that queue here.
 func (n *neighbour) shares(name string) bool {
 	d := queueNamed(name)
 	if !n.takesPart || !n.Terms.Permits(d) {
@@ -125,7 +126,7 @@ func (t *Table) send(n *neighbour, x command) {
 	n.SendInParts(commandKind, string(text), order)
 }
 
-// SendClock is for a spoke that has a new queue, and has missed its censuses.
+// SendClock sends this broker's clock to a spoke that has a new queue, and has missed its censuses.
 func (t *Table) SendClock(l *channels.Link) {
 	if n := t.byLink[l]; n != nil && t.Runtime.Roaming {
 		t.send(n, command{})
@@ -187,8 +188,8 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	n.knowsParts = n.knowsParts || x.KnowsParts
 	switch {
 	case x.IsRelinked:
-		// A broker sends this news only to those that have asked it. A peer without a permission for
-		// any queue with groups is never asked, and must not end the send rights of those queues.
+		// A broker sends this news only to those that have asked it. A peer without a permission for any
+		// queue with groups is never asked, and must not end the send grants of those queues.
 		if n.wasAsked {
 			t.noteRelink(n)
 		}

@@ -11,7 +11,7 @@ import (
 	"hopwire/test/kit/golden"
 )
 
-func TestKeysForPartsAndRightsKeepTheirBytes(t *testing.T) {
+func TestKeysForPartsAndGrantsKeepTheirBytes(t *testing.T) {
 	golden.JSON[command](t, `{"clock":1, "parts":true, "relinked":true, "markers":[7], "same":true}`)
 	golden.JSON[command](t, `{"clock":1, "id":2, "queue":"Q", "question":{"asker":"a", "groups":[3],
 		"asked":["a"], "narrow":true, "stalls":[], "sends":[3], "recall":true, "claims":[0, 3],
@@ -39,7 +39,7 @@ func TestNewsOfAChangedLinkCountsOnlyFromAPeerThatWasAsked(t *testing.T) {
 			t.Fatal("the command was refused")
 		}
 		if hasEnded := table.relinkedAt != 0; hasEnded != wasAsked {
-			t.Errorf("the peer was asked: %t; the send rights have ended: %t", wasAsked, hasEnded)
+			t.Errorf("the peer was asked: %t; the send grants have ended: %t", wasAsked, hasEnded)
 		}
 	}
 }

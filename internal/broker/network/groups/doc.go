@@ -1,26 +1,37 @@
 // Package groups keeps the message groups of a queue in order across a network, and gives each to
 // one consumer. Package dest calls a [Table] when messages and subscribers come and go, and each
 // queue with groups asks its queue.Order during dispatch. The package only ever makes a message
-// wait. Bridges move it as they move any other, so nothing here can lose or double one.
+// wait. Bridges move it as they move any other, so nothing here can lose or duplicate one.
 //
-// # Stamps and censuses
+// Terms:
 //
-// A message gets a stamp from its first broker's logical clock (clock.go), and keeps it. The order
-// of a group is that of its stamps, within each priority.
+//	order time  a message's position among those of its group, from a logical clock
+//	band        the messages of one priority
+//	place       a message's group, order time and sequence in this broker's queue
+//	census      one broker's question to the others about some groups, and their reports
+//	sighting    what a report says of one group: who has it, and its oldest messages
+//	owner       the broker whose consumer has a group; a group without one is free
+//	lease       reserves groups for a broker that cannot be asked
+//	send grant  lets a broker confirm the sends to a group without a census
+//
+// # Order times and censuses
+//
+// A message gets its order time from its first broker's logical clock (clock.go), and keeps it, in
+// Message.Arrival and queue.Place.Stamp. Within each band, a group is ordered by these times.
 //
 // In a census, a broker asks the others that have a part in the queue (parties.go) about some
 // groups: does one of your consumers have it, and which is your oldest message of it? The question
 // also advances their clocks. Three rules follow:
 //
 //  1. With roamingClients, a send is confirmed after a census (senders.go). A send that begins
-//     later thus gets a later stamp, on any broker. A broker whose senders stay there holds a send
-//     right instead, which the others recall before they stamp a message (rights.go).
+//     later thus gets a later order time, on any broker. A broker whose senders stay there holds a
+//     send grant instead, which the others recall before they accept a message (grants.go).
 //  2. A consumer gets a message after a census that has found no earlier one elsewhere. A group
 //     whose messages all come by one path needs no more of them, because rule 1 announces others,
-//     or the right to send them.
+//     or a send grant for them.
 //  3. A free group is dispatched like any message, but only by the broker that has its oldest
 //     message. All others send theirs after it. As in the mutual exclusion of Ricart and Agrawala,
-//     the stamps decide, so there is no claim, vote or hand-over.
+//     the order times decide, so there is no claim, vote or hand-over.
 //
 // The owner's queue alone cannot define the order: a group has no owner while its consumer is being
 // replaced, and its backlog may be too large to move before the next send.
@@ -54,7 +65,7 @@
 // # Files
 //
 //	order.go        the state of a queue and its groups
-//	index.go        its messages, by group and stamp; search.go finds the oldest that matters
+//	index.go        its messages, by group and time; search.go finds the oldest that matters
 //	blocks.go       the rest of a deep backlog, which is not in the index
 //	spans.go        what is stored about those blocks
 //	subscribers.go  its consumers and routes; lease.go has those that are away

@@ -15,9 +15,9 @@ import (
 
 // excess is the part of an order that counts the forwards which have entered a full queue.
 type excess struct {
-	admitted map[stamp]admission // until they leave the queue
+	admitted map[orderTime]admission // until they leave the queue
 	bytesOf  map[message.BrokerID]int64
-	// entering is the last forward that Admits has let in. It may yet be dropped as a duplicate.
+	// entering is the last forward that Admits has let in. It may still be dropped as a duplicate.
 	entering admission
 	// fullUntil says until when this broker reports that forwards wait for space; monotonic.
 	fullUntil time.Duration
@@ -26,19 +26,19 @@ type excess struct {
 }
 
 type admission struct {
-	stamp stamp
+	time  orderTime
 	peer  message.BrokerID
 	bytes int64
 }
 
 // Admits implements dest.MessageGroups.
 func (t *Table) Admits(d *dest.Destination, f dest.BlockedForward) bool {
-	o := t.notice(d, f.Message)
+	o := t.orderFor(d, f.Message)
 	if o == nil {
 		return false
 	}
 	if f.MaxExcess > 0 && o.awaitsForward(f) {
-		o.entering = admission{stamp: f.Message.Arrival, peer: f.Peer, bytes: f.Message.Size()}
+		o.entering = admission{time: f.Message.Arrival, peer: f.Peer, bytes: f.Message.Size()}
 		return true
 	}
 	o.fullUntil = t.Runtime.Mono() + relinkTime
@@ -60,13 +60,13 @@ func (o *order) awaitsForward(f dest.BlockedForward) bool {
 		if !isWaiting {
 			continue
 		}
-		// The awaited message may be any of the peer's next forwards. Each peer has its own allowance,
+		// The awaited message may be any of the peer's next forwards. Each peer may exceed the limit,
 		// because the subscriber may need their messages in turn.
 		if hasAllowance {
 			return true
 		}
-		// Beyond that, the awaited messages enter one at a time, each before the one at which the
-		// subscriber waits.
+		// Beyond that allowance, a message enters only if a census has named it as its broker's oldest,
+		// and if it is earlier than the message at which the subscriber waits.
 		if m.Arrival < p.Stamp && o.keyOf(m) == p.Group && o.isSighted(p.Group, m.Arrival) {
 			return true
 		}
@@ -101,30 +101,30 @@ func (o *order) relaysEarlierFrom(g *group, p queue.Place) message.BrokerID {
 }
 
 // isSighted reports whether the last census has named a message as a broker's oldest of a group.
-func (o *order) isSighted(k key, oldest stamp) bool {
+func (o *order) isSighted(k key, oldest orderTime) bool {
 	g := o.groups[k]
 	return g != nil && slices.ContainsFunc(g.sightings, func(s sighting) bool {
 		return slices.Contains(s.Oldest, oldest)
 	})
 }
 
-// countExcess is called for each new entry.
+// countExcess counts a new entry against its peer's allowance, if Admits has let it in.
 func (o *order) countExcess(p queue.Place) {
 	x := o.entering
-	if x.stamp != p.Stamp {
+	if x.time != p.Stamp {
 		return
 	}
 	if o.admitted == nil {
-		o.admitted = map[stamp]admission{}
+		o.admitted = map[orderTime]admission{}
 		o.bytesOf = map[message.BrokerID]int64{}
 	}
 	o.uncountExcess(p)
 	o.entering = admission{}
-	o.admitted[x.stamp] = x
+	o.admitted[x.time] = x
 	o.bytesOf[x.peer] += x.bytes
 }
 
-// uncountExcess is called for each entry that leaves the queue.
+// uncountExcess frees the allowance of an entry that leaves the queue.
 func (o *order) uncountExcess(p queue.Place) {
 	if x, isAdmitted := o.admitted[p.Stamp]; isAdmitted {
 		delete(o.admitted, p.Stamp)

@@ -49,7 +49,6 @@ func (o *order) Explain(c *queue.Cursor, e *queue.Entry) (remark, remedy string)
 	return "the message follows an earlier one that waits", ""
 }
 
-// awaitedBrokers names the neighbours that owe an answer about the queue.
 func (o *order) awaitedBrokers() string {
 	var names []string
 	isOfQueue := func(v *visit) bool { return v.queue == o.dest.Name.Name }

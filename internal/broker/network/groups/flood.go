@@ -21,8 +21,8 @@ import (
 // the receiver's. markers.go decides when a marker is sent.
 
 const (
-	// signPeriod is how often a broker tells those who wait for it that it is at work. Release 0.6.0
-	// takes a neighbour for silent without such signs.
+	// signPeriod is how often a broker shows an asker that it is still working on the census. Without
+	// such signs, release 0.6.0 takes a neighbour for unresponsive.
 	signPeriod = 500 * time.Millisecond
 	// maxVisits limits the censuses that are open for one queue, and the queues that have any.
 	maxVisits = 100_000
@@ -36,16 +36,16 @@ type flood struct {
 	// ended has the IDs of recent censuses, in two generations.
 	ended, endedBefore map[uint64]bool
 	rotatedAt          time.Duration
-	// ways says when each way was last added; see addWay.
-	ways       map[uint64]time.Duration
-	relinkedAt stamp // see noteRelink
+	// paths says when each path to a broker with a part was last confirmed; see addPath.
+	paths      map[uint64]time.Duration
+	relinkedAt orderTime // see noteRelink
 
 	begun     uint64                  // see question.Number
 	owed      map[string][]owedMarker // by queue
 	owedTimer loop.Timer
 }
 
-// visit is a census on one broker, from its first command until that broker answers.
+// visit is one broker's state for a census, from the first question or marker until it answers.
 type visit struct {
 	id    uint64
 	queue string
@@ -63,11 +63,10 @@ type visit struct {
 
 func newFlood() flood {
 	return flood{byLink: map[*channels.Link]*neighbour{}, visits: map[string][]*visit{},
-		ended: map[uint64]bool{}, ways: map[uint64]time.Duration{},
+		ended: map[uint64]bool{}, paths: map[uint64]time.Duration{},
 		owed: map[string][]owedMarker{}}
 }
 
-// giveUp ends all waits for a neighbour.
 func (t *Table) giveUp(n *neighbour) {
 	n.isOverdue = true
 	for len(n.awaitedBy) > 0 {
@@ -141,7 +140,7 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	if from.shares(x.Queue) && q.Asker != t.Runtime.ID {
 		v = t.visit(x.ID, x.Queue)
 	}
-	if v == nil || v.question != nil { // the report takes another way
+	if v == nil || v.question != nil { // the report takes another path
 		reply(&answer{})
 		return true
 	}
@@ -153,10 +152,10 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 		t.hearOfStop(x.Queue, q)
 	}
 	from.hasAsked = true
-	t.addWay(x.Queue, from.Peer)
-	t.addWay(x.Queue, q.Asker)
+	t.addPath(x.Queue, from.Peer)
+	t.addPath(x.Queue, q.Asker)
 	if d := t.Dests.Find(queueNamed(x.Queue)); d != nil {
-		// Without owners, a queue that has forwarded no group has nothing to say.
+		// Without owners, a queue that has forwarded no message of a group has nothing to report.
 		if orderOf(d) != nil || (d.LeasesGroups() && (d.Queue.Len() > 0 || q.IsOneGroup)) {
 			o := t.open(d)
 			o.hear(q)
@@ -171,7 +170,6 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	return true
 }
 
-// passOn sends a question or a marker over the other links.
 func (t *Table) passOn(v *visit, from *neighbour) {
 	next := *v.question
 	next.Asked = slices.Clone(next.Asked)
@@ -186,7 +184,8 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 		case n == from, n.Peer == next.Asker, n.isOverdue, !n.shares(v.queue):
 		case !next.AsksAll && !o.exits[n.Peer] && !o.entrances[n.Peer]:
 		case isHub && next.Kept == nil && t.isSpared(n, d, v.queue):
-			// A stop goes to every spoke, because each may get a consumer during the wait.
+			// The announcement of a stop goes to every spoke, because each may get a consumer during the
+			// wait.
 		case next.IsNarrow && !isAsked && t.isOptional(n, v):
 		case isAsked, t.hasBetterLink(n, v.queue):
 			marked = append(marked, n)
@@ -226,7 +225,7 @@ func (t *Table) await(n *neighbour, v *visit) {
 	v.awaited[n] = n.Await("the order of message groups", func() { t.giveUp(n) }).WithDetour()
 }
 
-// sendSigns sends a command every signPeriod, until a visit ends.
+// sendSigns sends the asker an empty command every signPeriod, until the visit ends.
 func (t *Table) sendSigns(v *visit, asker *neighbour) {
 	v.timer = t.Runtime.After(signPeriod, func() {
 		t.send(asker, command{})
@@ -257,13 +256,12 @@ func (t *Table) collect(v *visit, from *neighbour, a *answer) {
 	lists.Remove(&from.awaitedBy, v)
 	v.answer.Reports = append(v.answer.Reports, a.Reports...)
 	v.answer.IsIncomplete = v.answer.IsIncomplete || a.IsIncomplete
-	t.noteWays(v.queue, from, a)
+	t.notePaths(v.queue, from, a)
 	if len(v.awaited) == 0 {
 		t.finish(v)
 	}
 }
 
-// finish adds this broker's report, and answers.
 func (t *Table) finish(v *visit) {
 	loop.Stop(&v.timer)
 	t.forget(v)
@@ -290,7 +288,7 @@ func (t *Table) finish(v *visit) {
 	v.done(&v.answer)
 }
 
-// recordDeparture is called when a peer has confirmed a message.
+// recordDeparture adds a forward that the peer has confirmed to the reports of the open censuses.
 func (t *Table) recordDeparture(o *order, e *queue.Entry, p queue.Place) {
 	carrier := carrierOf(e)
 	for _, v := range t.visits[o.dest.Name.Name] {

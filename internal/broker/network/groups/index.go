@@ -13,32 +13,31 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// index has the places of a queue's grouped messages, also of those that are only in the store. It
-// takes about 50 bytes for each, so most of a deep backlog is left out; see blocks.go.
+// index has the queue.Place of a queue's grouped messages, even of those that are only in the
+// store. A place takes about 50 bytes, so most of a deep backlog is left out; see blocks.go.
 type index struct {
 	blocks
 	places *tree
-	// forwards has those that a bridge has taken. Some may have become pending again.
+	// forwards has the places of the messages that a bridge has taken. Some may be pending again.
 	forwards *tree
 	// lastLate has, for each band, the last entry that has arrived after a later one of its group.
 	lastLate [message.Bands]uint64
-	// skips lets the searches of each group and band continue after a place, while the queue's Changes
-	// are skipsAt.
+	// skips remembers how far each search has passed unwanted messages. It is valid while the queue's
+	// Changes equal skipsAt.
 	skips   map[queue.Place]map[search]queue.Place
 	skipsAt uint64
-	// leftovers counts the places from before order.changedAt.
+	// leftovers counts the indexed messages from before order.changedAt.
 	leftovers int
-	// awaited has the entries behind which a bridge has refused some that have no place; see
-	// isIndexed.
+	// awaited has the entries for whose sake a bridge has refused later ones that are not indexed.
 	awaited map[uint64]bool
-	// scan is not nil while the messages of a short queue are being entered.
+	// scan is not nil while the messages of a short queue are being indexed.
 	scan *queue.Browser
 }
 
-// tree has places by group, priority and stamp.
+// tree has places by group, priority and order time.
 type tree = btreemap.BTreeMap[queue.Place, struct{}]
 
-// scanSlice is how many entries in memory one event enters.
+// scanSlice is how many entries in memory one event indexes.
 const scanSlice = 10_000
 
 // state says where the message of a held or pending entry is.
@@ -50,7 +49,7 @@ const (
 	forwarded              // or claimed by a bridge, or in doubt
 )
 
-// stateOf takes nil for an entry that is paged out.
+// stateOf returns where an entry's message is. e is nil for an entry that is paged out.
 func stateOf(e *queue.Entry) state {
 	if e == nil {
 		return queued
@@ -70,8 +69,8 @@ func stateOf(e *queue.Entry) state {
 	return queued
 }
 
-// isIndexed reports whether an entry needs a place. Without owners, the messages that have never
-// left their first broker do not: they are in order, and follow those that have.
+// isIndexed reports whether an entry belongs in the index. Without owners, the messages that have
+// never left their first broker do not: they are in order, and follow those that have left.
 func (o *order) isIndexed(e *queue.Entry) bool {
 	return o.hasOwners || len(e.Message.BrokerPath) > 0 || stateOf(e) == forwarded
 }
@@ -131,14 +130,14 @@ func (o *order) scanStored(view *queue.Browser, from, to uint64) {
 	})
 }
 
-// loaded is called for an entry that has been paged in.
+// loaded indexes an entry that has been paged in, unless its block still stands for it.
 func (o *order) loaded(e *queue.Entry) {
 	if b := o.blockAt(e.Seq); b == nil || !b.mayHave(o.PlaceOf(e).Group) || stateOf(e) != queued {
 		o.enterStored(e)
 	}
 }
 
-// enterStored enters an entry that may have a place already, or may have left the queue.
+// enterStored indexes an entry that may be in the index already, or may have left the queue.
 func (o *order) enterStored(e *queue.Entry) {
 	if p := o.PlaceOf(e); p.Group != noGroup && o.isIndexed(e) && !o.hasLeft(p) {
 		o.t.clock.observe(p.Stamp, true)
@@ -181,7 +180,6 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 	}
 }
 
-// leave removes the place of an entry, and reports whether it had one.
 func (o *order) leave(p queue.Place) (had bool) {
 	o.forwards.Delete(p)
 	if _, _, had = o.places.Delete(p); had && p.Stamp < o.changedAt {
@@ -208,7 +206,6 @@ func startOf(k key, band int) queue.Place {
 
 func areComparable(a, b queue.Place) bool { return a.Group == b.Group && a.Band() == b.Band() }
 
-// after iterates over the later places of p's group and band.
 func after(places *tree, p queue.Place) iter.Seq[queue.Place] {
 	return func(yield func(queue.Place) bool) {
 		places.AscendFunc(btreemap.GT(p), btreemap.Max[queue.Place](),
@@ -216,7 +213,6 @@ func after(places *tree, p queue.Place) iter.Seq[queue.Place] {
 	}
 }
 
-// before iterates backwards over the earlier places of p's group and band.
 func (o *order) before(p queue.Place) iter.Seq[queue.Place] {
 	return func(yield func(queue.Place) bool) {
 		o.places.DescendFunc(btreemap.LT(p), btreemap.Min[queue.Place](),
@@ -233,7 +229,8 @@ func (o *order) hasEntries(k key) bool {
 	return false
 }
 
-// offerAgain is called when a group may have another owner.
+// offerAgain lets the subscribers reconsider a group's messages, because its owner may have
+// changed.
 func (o *order) offerAgain(k key) {
 	if !o.hasOwners { // its messages were only deferred
 		return
@@ -260,7 +257,7 @@ func (o *order) offerFirstAgain(gone queue.Place) {
 	}
 }
 
-// endWaitFor is called when an entry is no longer pending.
+// endWaitFor wakes the bridges that wait for an entry (index.awaited) that is no longer pending.
 func (o *order) endWaitFor(p queue.Place) {
 	if o.awaited[p.Seq] {
 		clear(o.awaited)

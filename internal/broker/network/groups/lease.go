@@ -11,13 +11,13 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// lease keeps groups for a broker that cannot be asked, because it may be back soon. Consumers
-// advertise the buckets of their groups for this purpose.
+// lease reserves groups for a broker that cannot be asked, because it may be back soon. Consumers
+// advertise the buckets (hash classes) of their groups for this purpose.
 type lease struct {
 	broker  message.BrokerID // "" for any, after this broker's start
-	began   stamp
+	began   orderTime
 	buckets network.Buckets
-	// coversAll is set at first, because the broker may just have taken any group.
+	// coversAll reserves all groups at first, because the broker may just have taken any of them.
 	coversAll bool
 }
 
@@ -37,11 +37,12 @@ func (o *order) leaseForStart() {
 	}
 }
 
-// leaseGroupsOf is called for the last cursor that has led to a broker.
+// leaseGroupsOf reserves a broker's groups when c, the last route to that broker, has ended.
 func (o *order) leaseGroupsOf(c *queue.Cursor) {
 	s, broker := subscriptionOf(c), brokerOf(c)
 	link, balances := s.Sink.(network.Balancer)
-	// A neighbour that has said so itself may be about to stop, and would not answer a census.
+	// If a linked neighbour has withdrawn its consumers itself, it needs no lease. It may be about to
+	// stop, and would then answer no census that could end the lease.
 	hasClosed := balances && link.Linked() && (broker == s.Peer || network.IsBeyond(broker))
 	if c.Ungrouped && !hasClosed {
 		o.leaseGroups(broker, s.Groups)
@@ -62,9 +63,9 @@ func (o *order) leaseGroups(broker message.BrokerID, advertised network.Buckets)
 	})
 }
 
-// leaseForMissing is called at the end of a census. A broker that had messages at the last one may
-// just have given them to a consumer that it has not advertised yet. So may one whose link has
-// closed during a census.
+// leaseForMissing reserves all groups for the expected brokers that have not answered a census. A
+// broker that had messages at the last census may just have given them to a consumer that it has
+// not advertised yet. So may one whose link has closed during a census.
 func (o *order) leaseForMissing(c *census, reports []report) {
 	left := min(relinkTime, o.dest.GroupLease()) - (o.t.Runtime.Mono() - o.t.linkChangedAt)
 	for _, broker := range o.expected {
@@ -90,7 +91,6 @@ func (o *order) addLease(l *lease, length time.Duration) {
 	})
 }
 
-// leaseOf returns a lease that names the bucket of a group, or nil.
 func (o *order) leaseOf(k key) *lease {
 	for _, l := range o.leases {
 		if l.buckets.Has(bucketOf(k)) {
@@ -100,7 +100,6 @@ func (o *order) leaseOf(k key) *lease {
 	return nil
 }
 
-// leaseOfAll returns a lease that still covers all groups, or nil.
 func (o *order) leaseOfAll() *lease {
 	if i := slices.IndexFunc(o.leases, func(l *lease) bool { return l.coversAll }); i >= 0 {
 		return o.leases[i]
@@ -108,8 +107,9 @@ func (o *order) leaseOfAll() *lease {
 	return nil
 }
 
-// recheckLeasesOf is called when a route to a broker appears. That may be one on its way out, so it
-// is for a census to end the lease. No broker answers for a summary.
+// recheckLeasesOf is called when a route to a broker appears. The route may be outdated, so only a
+// census ends the lease. The lease of a hub's summary route ends at once, because no broker answers
+// for it.
 func (o *order) recheckLeasesOf(broker message.BrokerID) {
 	isIts := func(l *lease) bool { return l.broker == broker }
 	if network.IsBeyond(broker) {
@@ -125,14 +125,15 @@ func (o *order) endAnsweredLeases(c *census) {
 		if l.broker == "" {
 			return o.t.Runtime.Roaming && !o.t.Channels.Directory().AnyAway()
 		}
-		// Its consumers keep their groups until the messages can get there.
+		// The broker's consumers keep their groups until the messages can reach them.
 		isCutOff := c.hasConsumers[l.broker] && !o.mayGoTo(l.broker, nil)
 		return l.began < c.askedAt && c.hasAnswered[l.broker] && !isCutOff
 	})
 }
 
-// endLeases also voids the censuses before a stamp, which those brokers have missed.
-func (o *order) endLeases(at stamp, ends func(*lease) bool) {
+// endLeases removes the leases that ends selects. Their brokers missed the censuses that began
+// before at, so those results are discarded.
+func (o *order) endLeases(at orderTime, ends func(*lease) bool) {
 	if slices.ContainsFunc(o.leases, ends) {
 		o.leases = slices.DeleteFunc(o.leases, ends)
 		o.voidBefore = max(o.voidBefore, at)
@@ -141,7 +142,7 @@ func (o *order) endLeases(at stamp, ends func(*lease) bool) {
 }
 
 // advertisedOwner returns a broker that advertises a group's bucket but has not answered a census,
-// or "". It is silent, or older than 0.6.0. Such a broker sends back what it does not own.
+// or "". It is unresponsive, or older than 0.6.0. Such a broker sends back what it does not own.
 func (o *order) advertisedOwner(k key, g *group, c *census) message.BrokerID {
 	for _, cursor := range o.dest.Queue.Cursors() {
 		if !cursor.Ungrouped {

@@ -24,7 +24,7 @@ type owedMarker struct {
 	to     []*neighbour
 }
 
-// oweMarkers makes sure that some neighbours get the marker of a census in time.
+// oweMarkers records that some neighbours must get the marker of a census, or sends it at once.
 func (t *Table) oweMarkers(v *visit, to []*neighbour) {
 	q := v.question
 	owed := slices.DeleteFunc(t.owed[v.queue], func(m owedMarker) bool {
@@ -67,7 +67,7 @@ func (t *Table) dropOldMarkers() {
 	}
 }
 
-// sendMarkers is called before a peer's message is added to a queue.
+// sendMarkers sends a peer its owed markers, before a message from that peer is added to a queue.
 func (t *Table) sendMarkers(queue string, peer message.BrokerID) {
 	owed := t.owed[queue]
 	if len(owed) == 0 {
@@ -88,7 +88,7 @@ func (t *Table) sendMarkers(queue string, peer message.BrokerID) {
 	}
 }
 
-// onMarkers begins to record the departures for the censuses whose questions are still to come.
+// onMarkers begins to record the forwards for the censuses whose questions are still to come.
 func (t *Table) onMarkers(from *neighbour, queue string, ids []uint64) {
 	if !from.shares(queue) || !t.Dests.Exists(queueNamed(queue)) {
 		return

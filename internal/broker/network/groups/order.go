@@ -39,8 +39,8 @@ type order struct {
 	// lastPlace is the last result of PlaceOf, which one dispatch needs many times.
 	lastPlace queue.Place
 
-	// changedAt is when messages last had a reason to change their way.
-	changedAt stamp
+	// changedAt is when a change of consumers or routes could last redirect messages.
+	changedAt orderTime
 	// isCalm, which is never set with hasOwners, means that no broker has a forwarded message from
 	// before changedAt. No message then needs a census.
 	isCalm     bool
@@ -49,7 +49,7 @@ type order struct {
 	subscribers
 	censuses
 	parties
-	sendRights
+	sendGrants
 	excess
 	preparesStop     bool // see Table.PrepareStop
 	hasAnnouncedStop bool // see Table.AnnounceStop
@@ -57,27 +57,28 @@ type order struct {
 
 // group is what this broker knows about one group.
 type group struct {
-	// askedAt and began are the start of the last census, which has found the sightings.
-	askedAt   stamp
+	// askedAt and began are the start of the last census, whose results are in sightings.
+	askedAt   orderTime
 	began     time.Duration
 	sightings []sighting
-	movedAt   stamp // when the oldest messages on other brokers last changed
+	movedAt   orderTime // when the oldest messages on other brokers last changed
 
 	sentAt time.Duration // of the last local message for another broker's consumer
 
-	// id is its JMSXGroupID, if the last of its messages has gone to a local consumer.
+	// id is the group's JMSXGroupID, if the last of its messages has gone to a local consumer.
 	id        string
-	lastTaken stamp // by a local consumer
+	lastTaken orderTime // by a local consumer
 	// next is the broker to which the group is going while no consumer has it, or "".
 	next message.BrokerID
-	// proposed is the broker to which the others were told to send its later messages, or "".
+	// proposed is the broker to which the others were told to send the group's later messages, or "".
 	proposed message.BrokerID
-	// hasRefusals means that a subscriber has passed over a message, for another owner's sake.
+	// hasRefusals means that a subscriber has skipped a message because the group had another owner.
 	hasRefusals bool
 
-	// Since steadyFrom, all its messages have come by path, and no other broker has announced one.
+	// Since steadyFrom, all the group's messages have come by path, and no broker has announced
+	// others.
 	path       []message.BrokerID
-	steadyFrom stamp
+	steadyFrom orderTime
 }
 
 func newOrder(t *Table, d *dest.Destination) *order {
@@ -91,7 +92,7 @@ func newOrder(t *Table, d *dest.Destination) *order {
 	return o
 }
 
-// wantsOneGroup returns the value for isOneGroup. It outlasts the gap between two consumers.
+// wantsOneGroup returns the value for isOneGroup. It stays true between two exclusive consumers.
 func (o *order) wantsOneGroup() bool {
 	q := o.dest.Queue
 	isExclusive := q.ExclusiveOwner() != nil || o.dest.Policy.Dispatch.AllConsumersExclusive
@@ -99,14 +100,14 @@ func (o *order) wantsOneGroup() bool {
 	return o.t.Runtime.Roaming && o.hasOwners && (isExclusive || isBetweenTwo)
 }
 
-// restart forgets all that depends on the keys of the groups.
+// restart sets isOneGroup, and forgets all state that depends on the keys of the groups.
 func (o *order) restart(isOneGroup bool) {
 	o.isOneGroup = isOneGroup
 	o.lastPlace = queue.Place{}
 	o.groups = map[key]*group{}
 	o.voidBefore = o.t.clock.next()
 	o.meetAllFrom = o.voidBefore
-	o.forgetRights()
+	o.forgetGrants()
 	o.dest.Queue.SetOrder(o)
 	o.buildIndex()
 	o.hearChange()
@@ -148,20 +149,19 @@ func (o *order) originOf(path []message.BrokerID) message.BrokerID {
 	return path[0]
 }
 
-// PlaceOf implements queue.Order. A message without a stamp is older than all that have one.
+// PlaceOf implements queue.Order. A message without an order time is older than all that have one.
 func (o *order) PlaceOf(e *queue.Entry) queue.Place {
 	if o.lastPlace.Seq == e.Seq {
 		return o.lastPlace
 	}
 	p := queue.Place{Group: o.keyOf(e.Message), Stamp: e.Message.Arrival, Seq: e.Seq}
 	if p.Stamp < network.FirstStamp {
-		p.Stamp = o.t.clock.stampOf(int64(message.Position(e.Seq)))
+		p.Stamp = o.t.clock.timeOf(int64(message.Position(e.Seq)))
 	}
 	o.lastPlace = p
 	return p
 }
 
-// groupOf returns the state of a group, and creates it if necessary.
 func (o *order) groupOf(k key) *group {
 	if g := o.groups[k]; g != nil {
 		return g
@@ -180,7 +180,8 @@ func (o *order) groupOf(k key) *group {
 	return g
 }
 
-// noteChange makes the next messages of all groups need a census, which passes the news on.
+// noteChange makes the next message of each group need a census, which tells the other brokers of
+// the change.
 func (o *order) noteChange() {
 	o.hasNews = true
 	o.hearChange()
@@ -192,7 +193,6 @@ func (o *order) hearChange() {
 	o.isCalm = false
 }
 
-// added is called for each new entry.
 func (o *order) added(e *queue.Entry) {
 	p, q := o.PlaceOf(e), o.dest.Queue
 	o.noteNewest(p)
@@ -204,7 +204,7 @@ func (o *order) added(e *queue.Entry) {
 		o.enter(e, p)
 	}
 	o.introduce(p.Group)
-	// Its census runs while the subscribers work on the messages before it.
+	// The entry's census runs while the subscribers work on the messages before it.
 	isDueSoon := !o.isCalm && len(q.Cursors()) > 0 && q.Pending() <= queue.Lookahead
 	if !isDueSoon && o.groups[p.Group] == nil {
 		return
@@ -219,7 +219,8 @@ func (o *order) added(e *queue.Entry) {
 	}
 	owner := o.ownerOf(g, e)
 	if o.hasOwners && owner != o.self() && !o.isOneGroup && len(g.path) == 0 {
-		// The group may have been closed through another broker. A steady flow does not wait to find out.
+		// The group may have been closed through another broker. After a gap, the message waits for a
+		// census. A steady flow of messages goes on while the census runs.
 		now := o.t.Runtime.Mono()
 		gap := now - max(g.began, g.sentAt)
 		g.sentAt = now
@@ -276,7 +277,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 	}
 }
 
-// noteForward is Taken for a bridge. owner is "" if the bridge's turn has decided.
+// noteForward records that a bridge has taken an entry. owner is "" if the group was free.
 func (o *order) noteForward(g *group, e *queue.Entry, c *queue.Cursor, owner message.BrokerID) {
 	p := o.PlaceOf(e)
 	if own := o.consumerOf(g); own != nil && o.hasOwners && o.mayTake(own, e) {

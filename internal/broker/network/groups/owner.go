@@ -60,7 +60,7 @@ func rank(k key, broker message.BrokerID) uint64 {
 	return addToHash(k, string(broker)) * spread
 }
 
-// Direction says how an entry relates to a bridge's subscription.
+// Direction says whether a bridge's subscription leads to the owner of an entry's group.
 type Direction uint8
 
 // The directions.
@@ -71,7 +71,8 @@ const (
 	Elsewhere                  // it leads to another broker
 )
 
-// DirectionOf lets a bridge send a message to its owner, wherever the message has been before.
+// DirectionOf returns the Direction of a subscription for an entry. With ToOwner, the bridge may
+// forward the message even to a broker that it has visited.
 func DirectionOf(d *dest.Destination, s *network.Subscription, e *queue.Entry) Direction {
 	o := orderOf(d)
 	if o == nil || !o.hasOwners {
@@ -194,8 +195,8 @@ func (o *order) shareOf(c *queue.Cursor) *float64 {
 	return &o.subscriberOf(c).share
 }
 
-// countNewGroup is called when a subscriber takes an entry whose group has no owner. One that is
-// new, or has been busy, does not make up for the past.
+// countNewGroup adds a free group to the share of the subscriber that takes it. A subscriber that
+// is new, or has been busy, does not catch up on the groups that it has missed.
 func (o *order) countNewGroup(c *queue.Cursor, e *queue.Entry) {
 	if o.isChosenByPeer(e) {
 		return

@@ -17,32 +17,33 @@ import (
 // such a broker. If one of these brokers does not answer, or a link has changed anywhere, the next
 // census goes to all brokers again.
 //
-// A census to all brokers waits for each link until package channels gives up. A broker behind
-// a stalled link may be taking its first part too, and both brokers would take the same send right.
+// A census to all brokers waits for each link until package channels gives up. A broker behind a
+// stalled link may be taking its first part too, and both brokers would take the same send grant.
 
-// partTime is how long a broker keeps its part in a queue after its last message.
+// partTime is how long a broker still has a part in a queue after its last message.
 const partTime = 30 * time.Second
 
 // parties is the part of an order that knows which other brokers have a part in the queue.
 type parties struct {
-	// others has the brokers that have answered or asked, since the last census that went to all.
+	// others has the brokers that have answered or asked since the last census of all brokers.
 	others map[message.BrokerID]party
-	// metAllAt is the start of that census. It counts if it is later than meetAllFrom.
-	metAllAt, meetAllFrom stamp
+	// metAllAt is the start of the last census of all brokers. It counts if it is after meetAllFrom.
+	metAllAt, meetAllFrom orderTime
 	partEndsAt            time.Duration // monotonic; see partTime
 	hasMissedParty        bool          // in the last narrow census
 }
 
 type party struct {
 	hasPart bool
-	since   stamp
+	since   orderTime
 }
 
 func (o *order) hasMetAll() bool { return o.metAllAt > max(o.meetAllFrom, o.t.relinkedAt) }
 
 func (o *order) keepPart() { o.partEndsAt = o.t.Runtime.Mono() + partTime }
 
-// introduce makes sure that the other brokers learn of a message that no sender waits for.
+// introduce starts a census that tells the other brokers of this broker's part, if none has yet. It
+// is called for a message that no sender waits for.
 func (o *order) introduce(k key) {
 	o.keepPart()
 	if o.hasOwners && !o.hasMetAll() && len(o.running) == 0 && !o.isScheduled {
@@ -51,7 +52,7 @@ func (o *order) introduce(k key) {
 	}
 }
 
-// hearOfParty is called for the asker of a question.
+// hearOfParty records that the asker of a question has a part in the queue.
 func (o *order) hearOfParty(asker message.BrokerID) {
 	now := o.t.clock.next()
 	if len(o.others) >= maxVisits {
@@ -64,8 +65,8 @@ func (o *order) hearOfParty(asker message.BrokerID) {
 	o.others[asker] = party{hasPart: true, since: now}
 }
 
-// notePartiesOf is called at the end of a census. It reports whether the census has missed a broker
-// that has a part.
+// notePartiesOf records from a finished census which brokers have a part. It reports whether the
+// census has missed such a broker.
 func (o *order) notePartiesOf(c *census, a *answer) (hasMissed bool) {
 	for _, r := range a.Reports {
 		if o.others[r.Broker].since < c.askedAt {
@@ -80,7 +81,7 @@ func (o *order) notePartiesOf(c *census, a *answer) (hasMissed bool) {
 	for id, p := range o.others {
 		if p.hasPart && !c.hasAnswered[id] {
 			hasMissed = true
-			// A broker that has only asked during this census is on the way of the next.
+			// A broker that first asked during this census will be reached by the next narrow one.
 			if p.since < c.askedAt || o.hasMissedParty {
 				o.meetAllFrom = max(o.meetAllFrom, c.askedAt)
 			}
@@ -92,8 +93,8 @@ func (o *order) notePartiesOf(c *census, a *answer) (hasMissed bool) {
 	return hasMissed
 }
 
-// givesUpPart reports whether the askers may leave this broker out from now on. If so, it forgets
-// what it could only keep up to date by hearing their questions. d may be nil.
+// givesUpPart reports whether censuses may leave this broker out from now on. If so, the broker
+// forgets the state that only their questions would keep up to date. d may be nil.
 func (t *Table) givesUpPart(d *dest.Destination) bool {
 	if d == nil {
 		return true
@@ -110,31 +111,30 @@ func (t *Table) givesUpPart(d *dest.Destination) bool {
 	}
 	o.meetAllFrom = t.clock.next()
 	o.voidBefore = o.meetAllFrom
-	o.forgetRights()
+	o.forgetGrants()
 	return true
 }
 
-// wayKey returns a key of flood.ways.
-func wayKey(queue string, peer message.BrokerID) uint64 {
+func pathKey(queue string, peer message.BrokerID) uint64 {
 	return addToHash(addToHash(uint64(len(queue)), queue), string(peer))
 }
 
-// addWay records that a peer has a part in a queue, or leads to a broker that has.
-func (t *Table) addWay(queue string, peer message.BrokerID) {
+// addPath records that a peer has a part in a queue, or leads to a broker that has.
+func (t *Table) addPath(queue string, peer message.BrokerID) {
 	if !t.Channels.Has(peer) {
 		return
 	}
-	if len(t.ways) >= maxVisits { // the askers notice which brokers they miss
-		clear(t.ways)
+	if len(t.paths) >= maxVisits { // the askers notice which brokers they miss
+		clear(t.paths)
 	}
-	t.ways[wayKey(queue, peer)] = t.Runtime.Mono()
+	t.paths[pathKey(queue, peer)] = t.Runtime.Mono()
 }
 
-// isOptional reports whether a neighbour is not known to be a way for a census.
+// isOptional reports whether a narrow census may leave a neighbour out.
 func (t *Table) isOptional(n *neighbour, v *visit) bool {
-	_, isWay := t.ways[wayKey(v.queue, n.Peer)]
-	// An older neighbour takes a part without saying so.
-	if isWay || !n.knowsParts {
+	_, isPath := t.paths[pathKey(v.queue, n.Peer)]
+	// A neighbour of an older release may have a part without saying so.
+	if isPath || !n.knowsParts {
 		return false
 	}
 	d := t.Dests.Find(queueNamed(v.queue))
@@ -143,27 +143,28 @@ func (t *Table) isOptional(n *neighbour, v *visit) bool {
 	})
 }
 
-// noteWays learns from a neighbour's answer whether the next census must go there.
-func (t *Table) noteWays(queue string, from *neighbour, a *answer) {
+// notePaths learns from a neighbour's answer whether the next census must go there.
+func (t *Table) notePaths(queue string, from *neighbour, a *answer) {
 	hasPart := false
 	for _, r := range a.Reports {
 		if !r.HasNoPart {
 			hasPart = true
-			t.addWay(queue, r.Broker)
+			t.addPath(queue, r.Broker)
 		}
 	}
-	k := wayKey(queue, from.Peer)
+	k := pathKey(queue, from.Peer)
 	isComplete := len(a.Reports) > 0 && !a.IsIncomplete
 	if hasPart {
-		t.addWay(queue, from.Peer)
-	} else if isComplete && t.Runtime.Mono()-t.ways[k] > relinkTime {
-		// A newer way stays, because a message may have arrived there after the answer had left.
-		delete(t.ways, k)
+		t.addPath(queue, from.Peer)
+	} else if isComplete && t.Runtime.Mono()-t.paths[k] > relinkTime {
+		// A newer path stays, because a message may have arrived there after the answer had left.
+		delete(t.paths, k)
 	}
 }
 
-// noteRelink is called when a link has opened or closed anywhere, so that other brokers may be in
-// reach. from is the neighbour that has said so, or nil. The news goes back along the questions.
+// noteRelink is called when a link has opened or closed anywhere, so that further brokers may be
+// reachable. from is the neighbour that has said so, or nil. The news goes to the neighbours that
+// have asked this broker.
 func (t *Table) noteRelink(from *neighbour) {
 	t.relinkedAt = t.clock.next()
 	for _, n := range t.neighbours {

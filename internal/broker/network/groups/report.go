@@ -12,73 +12,76 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// never is later than every stamp.
-const never stamp = math.MaxInt64
+// never is later than every order time.
+const never orderTime = math.MaxInt64
 
 // report is the JSON of one broker's answer to a census.
 type report struct {
 	Broker       message.BrokerID `json:"broker"`
 	Sightings    []sighting       `json:"sightings,omitempty"`
 	HasConsumers bool             `json:"consumers,omitempty"`
-	// Selectors are those of its consumers, if one holds a group; see selectors.go.
+	// Selectors are those of the broker's consumers, if one of them has a group; see selectors.go.
 	Selectors []selectorHash `json:"selectors,omitempty"`
-	// HasLeftovers means that it has forwarded messages from before the last change; see isCalm.
+	// HasLeftovers means that the broker has forwarded messages from before the last change of
+	// consumers; see isCalm.
 	HasLeftovers bool `json:"leftovers,omitempty"`
-	// IsBusy means that it cannot say yet.
+	// IsBusy means that the broker cannot report yet, so the census must be repeated.
 	IsBusy bool `json:"busy,omitempty"`
-	// IsFull means that forwards wait for space in its queue.
+	// IsFull means that forwards wait for space in the broker's queue.
 	IsFull bool `json:"full,omitempty"`
-	// IsAtLimit means that its queue has reached a storeLimit.
+	// IsAtLimit means that the broker's queue has reached a storeLimit.
 	IsAtLimit bool `json:"limit,omitempty"`
-	// IsStopping means that it has announced its stop; see stop.go.
+	// IsStopping means that the broker has announced its stop; see stop.go.
 	IsStopping bool `json:"stopping,omitempty"`
-	// HasNoPart means that it need not be asked again before it has asked itself.
+	// HasNoPart means that the broker need not be asked again until it asks a question itself.
 	HasNoPart bool `json:"idle,omitempty"`
 
-	// Grants means that it grants the claims of the question, except those that it has Refused.
+	// Grants means that the broker agrees to the question's Claims, except those in Refused.
 	Grants  bool  `json:"grants,omitempty"`
 	Refused []key `json:"refused,omitempty"`
-	// Unannounced has, for each of its send rights, a stamp from which on it announces all messages.
-	Unannounced []groupStamp `json:"unannounced,omitempty"`
+	// Unannounced has an order time for each of the broker's send grants. Before that time, the broker
+	// may have confirmed messages without a census.
+	Unannounced []groupTime `json:"unannounced,omitempty"`
 }
 
-// sighting is what one broker has of one group.
+// sighting is what a census has found of one group on one broker.
 type sighting struct {
 	Broker message.BrokerID `json:"-"`
 	Group  key              `json:"group"`
 	Holds  bool             `json:"holds,omitempty"` // one of its consumers has the group
-	// Oldest has, for each band, the oldest message that this consumer will not get, or 0.
-	Oldest []stamp `json:"oldest,omitempty"`
+	// Oldest has, for each band, the oldest message that the broker's own consumer will not get, or 0.
+	Oldest []orderTime `json:"oldest,omitempty"`
 	// Next is the broker whose consumers will probably get those messages, or "".
 	Next message.BrokerID `json:"next,omitempty"`
 	// Via is the neighbour that will relay those messages to Next, or "".
 	Via message.BrokerID `json:"via,omitempty"`
 	// HasUnwanted means that messages are left out because no consumer selects them.
 	HasUnwanted bool `json:"unwanted,omitempty"`
-	// IsUnselected means that the oldest cannot go to any consumer of the asker.
+	// IsUnselected means that the oldest message cannot go to any consumer of the asker.
 	IsUnselected bool `json:"unselected,omitempty"`
-	// IsPaused means that an operator keeps those messages from moving.
+	// IsPaused means that an operator keeps the messages from moving.
 	IsPaused bool `json:"paused,omitempty"`
 	// Stopped, with IsPaused, is the stopped broker for which they wait, or "".
 	Stopped message.BrokerID `json:"stopped,omitempty"`
-	// IsCrossing means that the oldest is on a living link, or waits only for its turn there.
+	// IsCrossing means that the oldest message is on a responsive link, or waits only for its turn
+	// there.
 	IsCrossing bool `json:"crossing,omitempty"`
-	// IsUnread means that Oldest has the stamp of a block, which may have no message of the group.
+	// IsUnread means that Oldest has the order time of a block, which may have no message of the
+	// group.
 	IsUnread bool `json:"unread,omitempty"`
 
 	heardAt         time.Duration
 	isRouteOutdated bool // see order.isRouteOutdated
 }
 
-func (s *sighting) oldest(band int) stamp {
+func (s *sighting) oldest(band int) orderTime {
 	if band < len(s.Oldest) && s.Oldest[band] != 0 {
 		return s.Oldest[band]
 	}
 	return never
 }
 
-// first returns the oldest stamp of all bands.
-func (s *sighting) first() stamp {
+func (s *sighting) first() orderTime {
 	first := never
 	for band := range s.Oldest {
 		first = min(first, s.oldest(band))
@@ -93,7 +96,6 @@ func (s *sighting) add(p queue.Place) {
 	s.Oldest[p.Band()] = min(s.oldest(p.Band()), p.Stamp)
 }
 
-// sightingOn returns the sighting of a broker, and adds it if necessary.
 func (g *group) sightingOn(broker message.BrokerID) *sighting {
 	i := slices.IndexFunc(g.sightings, func(s sighting) bool { return s.Broker == broker })
 	if i < 0 {
@@ -103,8 +105,8 @@ func (g *group) sightingOn(broker message.BrokerID) *sighting {
 	return &g.sightings[i]
 }
 
-// oldestPaused returns the stamp of the group's oldest paused message, or never.
-func (g *group) oldestPaused() (w wait, oldest stamp) {
+// oldestPaused returns the order time of the group's oldest paused message, or never.
+func (g *group) oldestPaused() (w wait, oldest orderTime) {
 	oldest = never
 	for i := range g.sightings {
 		if s := &g.sightings[i]; s.IsPaused && s.first() < oldest {
@@ -130,7 +132,6 @@ func (g *group) isCrossing() (isCrossing bool) {
 	return isCrossing
 }
 
-// holders returns the other brokers whose consumers have the group.
 func (g *group) holders() (all []message.BrokerID) {
 	for _, s := range g.sightings {
 		if s.Holds {
@@ -140,7 +141,7 @@ func (g *group) holders() (all []message.BrokerID) {
 	return all
 }
 
-// hear applies the news in another broker's question.
+// hear updates the queue's state from another broker's question.
 func (o *order) hear(q *question) {
 	if q.IsOneGroup && !o.isOneGroup && o.hasOwners && len(o.dest.Queue.Cursors()) == 0 {
 		o.restart(true)
@@ -169,7 +170,7 @@ func (o *order) hear(q *question) {
 
 // hearStalls reads the blocks that keep the asker's subscribers idle.
 func (o *order) hearStalls(q *question) {
-	request := func(k key, before stamp) {
+	request := func(k key, before orderTime) {
 		for band := range o.dest.Queue.Bands() {
 			if len(o.requests) < maxAsked && o.reportedBlock(k, band) != nil {
 				o.requests = append(o.requests,
@@ -178,7 +179,7 @@ func (o *order) hearStalls(q *question) {
 		}
 	}
 	for _, s := range q.Stalls {
-		request(s.Group, s.Stamp)
+		request(s.Group, s.Time)
 	}
 	if q.isOlder() { // release 0.6.0 does not say what it waits for
 		for _, k := range q.Groups {
@@ -238,7 +239,7 @@ func (o *order) report(v *visit) report {
 	return r
 }
 
-// sightForwards adds the messages that this broker's bridges have under way.
+// sightForwards adds to a sighting the messages that this broker's bridges are forwarding.
 func (o *order) sightForwards(s *sighting, by asker, asked []message.BrokerID) {
 	q := o.dest.Queue
 	for band := range q.Bands() {
@@ -287,8 +288,8 @@ func isLinkFull(c *queue.Cursor, now time.Duration) bool {
 	return v.Reason == message.RemoteWindowFull || v.Reason == message.LinkFull
 }
 
-// isUnderWay reports whether a bridge has an entry, or will soon know whether it has arrived.
-// asked are the brokers that the census has reached.
+// isUnderWay reports whether a bridge is forwarding an entry, or will soon know whether an entry in
+// doubt has arrived. asked are the brokers that the census has reached.
 func (o *order) isUnderWay(e *queue.Entry, asked []message.BrokerID) bool {
 	if !e.InDoubt() {
 		return stateOf(e) == forwarded
@@ -298,7 +299,7 @@ func (o *order) isUnderWay(e *queue.Entry, asked []message.BrokerID) bool {
 	})
 }
 
-// sightOthers adds the other messages that a consumer on another broker may have to wait for.
+// sightOthers adds to a sighting the other messages that a consumer elsewhere may have to wait for.
 func (o *order) sightOthers(s *sighting, by asker) {
 	holder, takesAll := o.holderOf(s.Group)
 	s.Holds = holder != nil

@@ -56,13 +56,13 @@ func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool)
 // wantsNone reports whether no message of the queue is likely to move on.
 func (o *order) wantsNone() bool {
 	q := o.dest.Queue
-	// A route may be on its way.
+	// After a recent change of links or routes, a route may be about to appear.
 	expectsRoute := o.t.Runtime.Mono()-max(o.t.linkChangedAt, o.routeEndedAt) < relinkTime
 	return (q.Suspended() && !o.waitsForPause()) || (len(q.Cursors()) == 0 && !expectsRoute)
 }
 
-// waitsForPause reports whether the messages of a paused queue keep their turn. One broker would
-// dispatch none of the later ones either.
+// waitsForPause reports whether the messages of a paused queue keep their turn. A single broker
+// would dispatch none of the later ones either.
 func (o *order) waitsForPause() bool { return o.hasOwners && o.t.Runtime.Roaming }
 
 func (o *order) addSkip(x search, to queue.Place) {
@@ -72,7 +72,7 @@ func (o *order) addSkip(x search, to queue.Place) {
 	o.skips[x.start][x] = to
 }
 
-// rewindSkips is called for each new place.
+// rewindSkips moves index.skips back before a newly indexed place, so that searches find it.
 func (o *order) rewindSkips(p queue.Place) {
 	skips := o.skips[startOf(p.Group, p.Band())]
 	for x, to := range skips {
@@ -82,7 +82,7 @@ func (o *order) rewindSkips(p queue.Place) {
 	}
 }
 
-// isWantedIn reports whether a queued entry counts. e is nil if it is not in memory.
+// isWantedIn reports whether a search must return a queued entry. e is nil if it is not in memory.
 func (o *order) isWantedIn(x search, p queue.Place, e *queue.Entry) bool {
 	q := o.dest.Queue
 	switch {
@@ -98,8 +98,8 @@ func (o *order) isWantedIn(x search, p queue.Place, e *queue.Entry) bool {
 	})
 }
 
-// oldestQueued returns the oldest stamp among a group's wanted entries in the index.
-func (o *order) oldestQueued(k key) stamp {
+// oldestQueued returns the oldest order time among a group's wanted entries in the index.
+func (o *order) oldestQueued(k key) orderTime {
 	oldest := never
 	for band := range o.dest.Queue.Bands() {
 		if p, found, _ := o.firstWanted(search{start: startOf(k, band)}); found {

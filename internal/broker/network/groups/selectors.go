@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A census may take a faster way than the advisory of a new selector. A broker would then conclude
+// A census may take a faster path than the advisory of a new selector. A broker would then conclude
 // from an outdated route that no consumer wants a message. So the asker and the holders of groups
 // name their selectors, and a broker whose route lacks one of these draws no such conclusion.
 

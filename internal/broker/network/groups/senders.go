@@ -7,18 +7,18 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// senders are the sends and commits that wait for a census. Before the stamp, a census recalls the
-// send right of another broker. After the stamp, it moves the other brokers' clocks past that
-// stamp, and tells the group's owner that a message is under way.
+// senders are the sends and commits that wait for a census. Before a message gets its order time, a
+// census recalls another broker's send grant. Afterwards, a census moves the other brokers' clocks
+// past that time, and tells the group's owner that a message is under way.
 type senders struct {
 	waiting []sender // oldest first
-	// isSent has the wanted groups for which a sender waits.
+	// isSent has the groups of the next census for which a sender waits.
 	isSent map[key]bool
 }
 
 type sender struct {
 	group    key
-	stamp    stamp // the census must begin later
+	time     orderTime // the census must begin later
 	isRecall bool
 	proceed  func()
 }
@@ -33,7 +33,7 @@ func (t *Table) Recall(d *dest.Destination, m *message.Message, w dest.Awaiter) 
 	if !t.ordersSends(d) {
 		return
 	}
-	o := t.notice(d, m)
+	o := t.orderFor(d, m)
 	if o == nil {
 		return
 	}
@@ -45,7 +45,7 @@ func (t *Table) Recall(d *dest.Destination, m *message.Message, w dest.Awaiter) 
 	o.noteSend(k)
 	shares := func(n *neighbour) bool { return n.shares(d.Name.Name) }
 	if o.needsRecall(k) && slices.ContainsFunc(t.neighbours, shares) {
-		o.addSender(sender{group: k, stamp: t.clock.next(), isRecall: true, proceed: w.Await()})
+		o.addSender(sender{group: k, time: t.clock.next(), isRecall: true, proceed: w.Await()})
 	}
 }
 
@@ -56,11 +56,11 @@ func (t *Table) Announce(to dest.Target, await func() (confirm func())) {
 	if k == noGroup || !t.ordersSends(to.Dest) {
 		return
 	}
-	if r := o.heldRight(k); r != nil {
+	if r := o.heldGrant(k); r != nil {
 		r.usedAt = max(r.usedAt, to.Message.Arrival)
 		return
 	}
-	o.addSender(sender{group: k, stamp: to.Message.Arrival, proceed: await()})
+	o.addSender(sender{group: k, time: to.Message.Arrival, proceed: await()})
 }
 
 func (o *order) addSender(s sender) {
@@ -74,12 +74,12 @@ func (o *order) wantFor(s sender) {
 	o.want(s.group)
 }
 
-// releaseSenders is called at the end of a census that has reached all brokers with a part.
+// releaseSenders lets the senders proceed that have waited for c, a complete census.
 func (o *order) releaseSenders(c *census) {
 	var done []func() // each may cause the next send
 	o.waiting = slices.DeleteFunc(o.waiting, func(s sender) bool {
 		_, isNamed := slices.BinarySearch(c.question.Sends, s.group)
-		isDone := (isNamed && c.askedAt > s.stamp) || (s.isRecall && !o.needsRecall(s.group))
+		isDone := (isNamed && c.askedAt > s.time) || (s.isRecall && !o.needsRecall(s.group))
 		if isDone {
 			done = append(done, s.proceed)
 		}

@@ -7,7 +7,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// This file stores the spans from which blocks.go divides a deep backlog without reading it.
+// This file stores the spans (ranges of sequences, with their oldest order time) from which
+// blocks.go divides a deep backlog without reading it.
 //
 // With roamingClients, an exclusive consumer can give any queue an order, and its first message
 // must then be the oldest. So a deep queue stores spans even while it has no order.
@@ -26,7 +27,7 @@ func (t *Table) Deepened(d *dest.Destination, e *queue.Entry) {
 	}
 	k := t.spans.Get(d)
 	s := &k.open[message.BandOf(e.Seq)]
-	if s.To != e.Seq { // the stamps of the entries in between are unknown
+	if s.To != e.Seq { // the order times of the entries in between are unknown
 		*s = journal.Span{From: e.Seq, Oldest: never}
 	}
 	s.To = e.Seq + 1

@@ -21,10 +21,10 @@ import (
 // stoppedBroker is a broker that has stopped with messages of one queue.
 type stoppedBroker struct {
 	id      message.BrokerID
-	heardAt stamp
+	heardAt orderTime
 	// oldest has the oldest message of each group. noGroup stands for all groups, and wholeQueue has
 	// the oldest of all messages.
-	oldest map[key]stamp
+	oldest map[key]orderTime
 	timer  loop.Timer
 }
 
@@ -71,9 +71,9 @@ func (t *Table) AnnounceStop(done func()) {
 		o := t.open(d)
 		o.hasAnnouncedStop = true
 		left++
-		// An empty list replaces that of an earlier stop, on brokers that have not asked since.
+		// An empty Kept replaces that of an earlier stop, on brokers that have not asked since.
 		t.beginFlood(d.Name.Name,
-			&question{IsOneGroup: o.isOneGroup, Stalls: []groupStamp{}, Kept: o.keptGroups()}, end)
+			&question{IsOneGroup: o.isOneGroup, Stalls: []groupTime{}, Kept: o.keptGroups()}, end)
 	}
 	end(nil)
 }
@@ -83,10 +83,10 @@ func announcesStop(d *dest.Destination) bool {
 		(d.StoredCount() > 0 || d.IsOrdered())
 }
 
-// keptGroups returns the value for question.Kept.
-func (o *order) keptGroups() []groupStamp {
-	oldest := map[key]stamp{}
-	note := func(k key, s stamp) {
+// keptGroups returns the oldest stored message of each group, for question.Kept.
+func (o *order) keptGroups() []groupTime {
+	oldest := map[key]orderTime{}
+	note := func(k key, s orderTime) {
 		if o.isOneGroup || (oldest[k] == 0 && len(oldest) >= maxAsked) {
 			k = noGroup
 		}
@@ -113,24 +113,26 @@ func (o *order) keptGroups() []groupStamp {
 	if o.scan != nil { // the evacuation was too short for PrepareStop
 		note(noGroup, network.FirstStamp)
 	}
-	kept := make([]groupStamp, 0, len(oldest))
+	kept := make([]groupTime, 0, len(oldest))
 	for _, k := range slices.Sorted(maps.Keys(oldest)) {
-		kept = append(kept, groupStamp{Group: k, Stamp: oldest[k]})
+		kept = append(kept, groupTime{Group: k, Time: oldest[k]})
 	}
 	return kept
 }
 
-// hearOfStop is called for a question with Kept. The queue need not exist here yet.
+// hearOfStop makes the groups in a question's Kept wait for its asker. The queue need not exist
+// yet.
 func (t *Table) hearOfStop(name string, q *question) {
 	t.endStops(name, func(s *stoppedBroker) bool { return s.id == q.Asker })
 	wait := t.Dests.Policies().Find(queueNamed(name)).NetworkGroupStopWait
 	if wait <= 0 || len(q.Kept) == 0 {
 		return
 	}
-	s := &stoppedBroker{id: q.Asker, heardAt: t.clock.next(), oldest: map[key]stamp{wholeQueue: never}}
+	s := &stoppedBroker{id: q.Asker, heardAt: t.clock.next(),
+		oldest: map[key]orderTime{wholeQueue: never}}
 	for _, kept := range q.Kept {
-		s.oldest[kept.Group] = kept.Stamp
-		s.oldest[wholeQueue] = min(s.oldest[wholeQueue], kept.Stamp)
+		s.oldest[kept.Group] = kept.Time
+		s.oldest[wholeQueue] = min(s.oldest[wholeQueue], kept.Time)
 	}
 	s.timer = t.Runtime.After(wait, func() {
 		t.endStops(name, func(other *stoppedBroker) bool { return other == s })
@@ -177,9 +179,9 @@ func (o *order) noteReturns(c *census, reports []report) {
 }
 
 // stoppedBefore returns a stopped broker that has an earlier message of a group, or "".
-func (o *order) stoppedBefore(k key, later stamp) message.BrokerID {
+func (o *order) stoppedBefore(k key, later orderTime) message.BrokerID {
 	for _, s := range o.t.stopped[o.dest.Name.Name] {
-		for _, oldest := range [...]stamp{s.oldest[k], s.oldest[noGroup]} {
+		for _, oldest := range [...]orderTime{s.oldest[k], s.oldest[noGroup]} {
 			if oldest != 0 && oldest < later {
 				return s.id
 			}

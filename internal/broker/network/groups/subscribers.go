@@ -21,11 +21,12 @@ const (
 	maxOrderWait = 20 * time.Second
 )
 
-// Route is a bridge's subscription, which is the subscriber of each cursor with Network. Its cursor
-// is Ungrouped if the consumers behind it can own groups.
+// Route is a bridge's subscription: the subscriber of a queue.Cursor that has Network set. That
+// cursor is Ungrouped if the consumers behind the bridge can own groups.
 type Route interface {
 	Subscription() *network.Subscription
-	// MayCarry reports whether it can take an entry, now or later, if its consumers own the group.
+	// MayCarry reports whether the route can take an entry, now or later, if its consumers own the
+	// group.
 	MayCarry(d *dest.Destination, e *queue.Entry) bool
 }
 
@@ -37,39 +38,40 @@ func brokerOf(c *queue.Cursor) message.BrokerID { return subscriptionOf(c).Consu
 type subscribers struct {
 	byCursor map[*queue.Cursor]*subscriber
 	routes   map[message.BrokerID]*route
-	// summary is the route of a hub that stands for the brokers without their own, or nil.
+	// summary is a hub's route that stands for all brokers without a route of their own, or nil.
 	summary *route
 	// exits are the peers to which the queue has had a route.
 	exits map[message.BrokerID]bool
-	// entrances are those from which it has had a message of a group, if it has no owners.
+	// entrances are the peers from which a queue without owners has received a message of a group.
 	entrances map[message.BrokerID]bool
 	// hasMetPeers means that a census has found no leftovers on any other broker.
 	hasMetPeers bool
 	leases      []*lease
 
-	consumerAddedAt stamp
+	consumerAddedAt orderTime
 	routeEndedAt    time.Duration
 	localShare      float64 // see shareOf
 	lastShare       float64
 }
 
-// subscriber is the state for one cursor.
 type subscriber struct {
 	share float64 // see shareOf
-	// awaits is the group for whose earlier message it has been idle since the last census, if any.
+	// awaits is the group for whose earlier message the subscriber has been idle since the last
+	// census.
 	awaits key
 	waited time.Duration
-	// idleCensuses counts the censuses during which it has waited, since it last took a message.
+	// idleCensuses counts the censuses during which the subscriber has waited since its last message.
 	idleCensuses int
-	// gaveUpAt is when it last waited in vain. It ignores the messages that have not moved since.
-	gaveUpAt stamp
+	// gaveUpAt is when the subscriber last waited in vain. It ignores messages that have not moved
+	// since.
+	gaveUpAt orderTime
 }
 
 // route has the cursors that lead to one broker's consumers.
 type route struct {
 	cursors   []*queue.Cursor
-	changedAt stamp // when those consumers last changed
-	movedAt   stamp // when a link last began or ceased to lead there
+	changedAt orderTime // when those consumers last changed
+	movedAt   orderTime // when a link last began or ceased to lead there
 	// missingSince is when the last cursor ended, or the broker was first heard of without one.
 	missingSince time.Duration
 }
@@ -105,7 +107,6 @@ func (o *order) routeTo(id message.BrokerID) (r route) {
 	return r
 }
 
-// noteBroker returns a broker's own route, and creates it if necessary.
 func (o *order) noteBroker(id message.BrokerID) *route {
 	if o.routes[id] == nil {
 		now := o.t.Runtime.Mono()
@@ -183,19 +184,19 @@ func (o *order) anyInsiderMayTake(e *queue.Entry) bool {
 }
 
 // addSubscriber reports whether the cursor is the first of its link that leads to its broker.
-func (o *order) addSubscriber(c *queue.Cursor) (isNewWay bool) {
+func (o *order) addSubscriber(c *queue.Cursor) (isNewPath bool) {
 	o.byCursor[c] = &subscriber{}
 	if !c.Network {
 		return false
 	}
 	r := o.noteBroker(brokerOf(c))
-	isNewWay = !r.usesLinkOf(c)
+	isNewPath = !r.usesLinkOf(c)
 	r.cursors = append(r.cursors, c)
 	o.exits[subscriptionOf(c).Peer] = true
 	if network.IsBeyond(brokerOf(c)) {
 		o.summary = r
 	}
-	return isNewWay
+	return isNewPath
 }
 
 func (r *route) usesLinkOf(c *queue.Cursor) bool {
@@ -203,7 +204,7 @@ func (r *route) usesLinkOf(c *queue.Cursor) bool {
 }
 
 func (o *order) attached(c *queue.Cursor) {
-	isNewWay := o.byCursor[c] == nil && o.addSubscriber(c)
+	isNewPath := o.byCursor[c] == nil && o.addSubscriber(c)
 	o.consumerAddedAt = o.t.clock.next()
 	if c.Network {
 		o.routeChanged(c)
@@ -216,10 +217,10 @@ func (o *order) attached(c *queue.Cursor) {
 			o.meetAllFrom = o.voidBefore
 		}
 	}
-	if isNewWay {
+	if isNewPath {
 		o.routes[brokerOf(c)].movedAt = o.t.clock.next()
 	}
-	if (isNewWay || c.Exclusive.On) && (o.hasOwners || o.places.Len()+len(o.unread) > 0) {
+	if (isNewPath || c.Exclusive.On) && (o.hasOwners || o.places.Len()+len(o.unread) > 0) {
 		o.noteChange()
 	}
 	o.updateMode()
@@ -241,7 +242,7 @@ func (o *order) detached(c *queue.Cursor) {
 }
 
 func (o *order) routeEnded(c *queue.Cursor) {
-	o.t.addWay(o.dest.Name.Name, subscriptionOf(c).Peer) // its last forwards may still be there
+	o.t.addPath(o.dest.Name.Name, subscriptionOf(c).Peer) // its last forwards may still be there
 	o.routeChanged(c)
 	r := o.routes[brokerOf(c)]
 	r.cursors = slices.DeleteFunc(r.cursors, func(x *queue.Cursor) bool { return x == c })
@@ -264,15 +265,15 @@ func (o *order) updateMode() {
 	}
 }
 
-// knowsItsPeers reports whether a census can keep to the exits and entrances. Without owners, the
-// messages that matter have come from one broker, and so lie along such links.
+// knowsItsPeers reports whether a census needs to ask only the exits and entrances. Without owners,
+// the messages that matter have come from one broker, and so lie along those links.
 func (o *order) knowsItsPeers() bool {
 	if o.hasOwners || !o.hasMetPeers { // an earlier run may have had other peers
 		return false
 	}
 	for _, peers := range []map[message.BrokerID]bool{o.exits, o.entrances} {
 		for peer := range peers {
-			if !o.t.Channels.Has(peer) { // its messages may come another way
+			if !o.t.Channels.Has(peer) { // its messages may come by another path
 				return false
 			}
 		}
@@ -280,7 +281,7 @@ func (o *order) knowsItsPeers() bool {
 	return true
 }
 
-// noteProgress is called when a subscriber takes a message.
+// noteProgress resets the waits of a subscriber that has taken a message.
 func (o *order) noteProgress(c *queue.Cursor) {
 	s := o.subscriberOf(c)
 	s.awaits = noGroup
@@ -289,8 +290,9 @@ func (o *order) noteProgress(c *queue.Cursor) {
 	o.pause = 0
 }
 
-// countWaits is called when a census has ended, which began at askedAt.
-func (o *order) countWaits(askedAt stamp, sinceLast time.Duration) {
+// countWaits adds a finished census, which began at askedAt, to the waits of the idle subscribers.
+// A subscriber gives up after maxOrderWait.
+func (o *order) countWaits(askedAt orderTime, sinceLast time.Duration) {
 	for _, c := range o.dest.Queue.Cursors() {
 		s := o.subscriberOf(c)
 		g := o.groups[s.awaits]
@@ -313,16 +315,16 @@ func (o *order) countWaits(askedAt stamp, sinceLast time.Duration) {
 	}
 }
 
-// stalls returns the value for question.Stalls. A subscriber that is getting other messages can
-// wait until the other broker reaches its blocks anyway.
-func (o *order) stalls() []groupStamp {
-	all := []groupStamp{}
+// stalls returns the messages at which idle subscribers wait for another broker's unread blocks. A
+// subscriber that is getting other messages can wait until that broker reads the blocks anyway.
+func (o *order) stalls() []groupTime {
+	all := []groupTime{}
 	isUnread := func(s sighting) bool { return s.IsUnread }
 	for _, c := range o.dest.Queue.Cursors() {
 		for p := range c.Deferred() {
 			g := o.groups[p.Group]
 			if g != nil && o.subscriberOf(c).idleCensuses > 0 && slices.ContainsFunc(g.sightings, isUnread) {
-				all = append(all, groupStamp{Group: p.Group, Stamp: p.Stamp})
+				all = append(all, groupTime{Group: p.Group, Time: p.Stamp})
 			}
 			break
 		}

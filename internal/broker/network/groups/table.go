@@ -38,15 +38,15 @@ type Deps struct {
 type Table struct {
 	Deps
 	clock clock
-	// stampsAll means that all messages of queues get stamps. Otherwise none has one.
-	stampsAll bool
-	// dormant has the queues with groups that have had nothing to do with other brokers yet.
+	// assignsTimes means that all messages of queues get order times. Otherwise none has one.
+	assignsTimes bool
+	// dormant has the queues with groups that need no order yet, because no other broker is involved.
 	dormant map[*dest.Destination]bool
 	stopped map[string][]*stoppedBroker // by queue
 	spans   dest.Attachment[spanKeeper]
 
 	flood
-	linkOpenedAt  stamp
+	linkOpenedAt  orderTime
 	linkChangedAt time.Duration
 }
 
@@ -54,7 +54,7 @@ type Table struct {
 func New(d Deps, storedClock []byte) *Table {
 	d.Channels.Clock.RestoreTicks(storedClock)
 	t := &Table{Deps: d, clock: newClock(d.Channels.Clock, d.Runtime.ID),
-		stampsAll: d.Runtime.Roaming || storedClock != nil, dormant: map[*dest.Destination]bool{},
+		assignsTimes: d.Runtime.Roaming || storedClock != nil, dormant: map[*dest.Destination]bool{},
 		stopped: map[string][]*stoppedBroker{}, flood: newFlood(), linkChangedAt: d.Runtime.Started,
 		spans: dest.NewAttachment[spanKeeper](d.Dests)}
 	d.Channels.Handle(commandKind, t.onCommand)
@@ -64,13 +64,11 @@ func New(d Deps, storedClock []byte) *Table {
 	return t
 }
 
-// orderOf returns the state of a queue, or nil.
 func orderOf(d *dest.Destination) *order {
 	o, _ := d.Queue.Order().(*order)
 	return o
 }
 
-// find is orderOf by name.
 func (t *Table) find(name string) *order {
 	if d := t.Dests.Find(queueNamed(name)); d != nil {
 		return orderOf(d)
@@ -78,18 +76,18 @@ func (t *Table) find(name string) *order {
 	return nil
 }
 
-// open returns the state of a queue, and creates it if necessary.
 func (t *Table) open(d *dest.Destination) *order {
 	if o := orderOf(d); o != nil {
 		return o
 	}
 	delete(t.dormant, d)
-	t.stampsAll = true
+	t.assignsTimes = true
 	return newOrder(t, d)
 }
 
-// notice is called for each message that comes into a queue's memory.
-func (t *Table) notice(d *dest.Destination, m *message.Message) *order {
+// orderFor returns the order of a queue into whose memory a message comes, or nil. It creates the
+// order if the message needs one.
+func (t *Table) orderFor(d *dest.Destination, m *message.Message) *order {
 	o := orderOf(d)
 	switch {
 	case o != nil:
@@ -110,12 +108,12 @@ func (t *Table) Stamp(d *dest.Destination, m *message.Message, isForward bool) {
 		t.sendMarkers(d.Name.Name, path[len(path)-1])
 	}
 	if isForward && t.clock.observe(m.Arrival, false) {
-		t.stampsAll = true
+		t.assignsTimes = true
 	} else {
 		m.Arrival = 0
 	}
-	t.notice(d, m)
-	if !t.stampsAll {
+	t.orderFor(d, m)
+	if !t.assignsTimes {
 		return
 	}
 	if m.Arrival == 0 {
@@ -132,7 +130,7 @@ func (*Table) Added(d *dest.Destination, e *queue.Entry) { orderOf(d).added(e) }
 // Loaded implements dest.MessageGroups.
 func (t *Table) Loaded(d *dest.Destination, page []*queue.Entry) {
 	for _, e := range page {
-		if o := t.notice(d, e.Message); o != nil {
+		if o := t.orderFor(d, e.Message); o != nil {
 			o.loaded(e)
 		}
 	}
@@ -175,7 +173,7 @@ func RouteChanged(d *dest.Destination, c *queue.Cursor) {
 	}
 }
 
-// WithStamp returns the message that a bridge forwards for an entry.
+// WithStamp returns the message that a bridge forwards for an entry, with the entry's order time.
 func WithStamp(d *dest.Destination, e *queue.Entry, m *message.Message) *message.Message {
 	if o := orderOf(d); o != nil && m.Arrival < network.FirstStamp {
 		m = m.Clone()

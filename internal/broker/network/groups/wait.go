@@ -22,7 +22,7 @@ const (
 	forStop
 )
 
-// wait is a cause, and the broker that is awaited. That is "" if it is this broker, or not known.
+// wait is a cause, and the broker that is awaited. broker is "" for this broker, or an unknown one.
 type wait struct {
 	cause  cause
 	broker message.BrokerID
@@ -97,7 +97,8 @@ func (o *order) waitForAbsent(g *group, p queue.Place, isFree bool) wait {
 }
 
 // waitForOthers looks for an earlier message that may still come here, and for a route to the
-// group's consumer that may still appear. With opens, the entry would give its group a consumer.
+// group's consumer that may still appear. opens means that the entry would give its group a
+// consumer.
 func (o *order) waitForOthers(g *group, e *queue.Entry, isFree, opens bool) wait {
 	if isFree && slices.ContainsFunc(o.routeTo(g.next).cursors, o.isClosing) {
 		return wait{forRoute, g.next} // a lease may follow
@@ -194,7 +195,7 @@ func (o *order) needsCensus(g *group, e *queue.Entry, owner message.BrokerID) bo
 		return true
 	}
 	if owner != "" && owner != o.self() {
-		// If the entry has been there or here before, another broker disagrees.
+		// If the entry has already visited the owner or this broker, the brokers disagree on the owner.
 		path := e.Message.BrokerPath
 		wasSentAway := message.Visited(path, owner) || message.Visited(path, o.self())
 		hasBounced := wasSentAway && g.began < e.Arrived
@@ -206,8 +207,8 @@ func (o *order) needsCensus(g *group, e *queue.Entry, owner message.BrokerID) bo
 		}
 	}
 	for i := range g.sightings {
-		// The entry stays here although that broker has a part of the group. That is right only if its
-		// consumers are still those that cannot get the entry.
+		// The entry stays here although the sighting's broker has messages or the consumer of the group.
+		// That is right only if the consumers there have not changed since the census.
 		s := &g.sightings[i]
 		if g.askedAt < max(o.routeTo(s.Broker).changedAt, o.routeTo(s.Next).changedAt) {
 			return true
@@ -239,8 +240,8 @@ func (o *order) mayMeet(s *sighting, e *queue.Entry) bool {
 	return s.Next == "" || s.Next == o.self() || o.awaitsRouteTo(s.Next) || o.mayGoTo(s.Next, e)
 }
 
-// waitInQueue looks for an earlier message in this queue. With choosesOwner, the entry would decide
-// where its group goes, which is left to the first.
+// waitInQueue looks for an earlier message in this queue. choosesOwner means that the entry would
+// decide where its group goes, which only the group's first message may do.
 func (o *order) waitInQueue(c *queue.Cursor, p queue.Place, choosesOwner bool) wait {
 	if o.blockBefore(p) != nil {
 		return wait{cause: forStore}

@@ -19,27 +19,27 @@ func (s *setTime) Mono() time.Duration { return s.now }
 
 const firstGroup = wholeQueue + 1
 
-// newOrderWithRights returns an order that knows of no send right, and has recalled all.
-func newOrderWithRights(env *setTime) *order {
+// newOrderWithGrants returns an order that knows of no send grant, and has recalled all.
+func newOrderWithGrants(env *setTime) *order {
 	rt := &core.Runtime{Env: env, ID: "a"}
 	links := channels.New(rt, nil, peers.New(rt, nil, nil), channels.Config{})
 	o := &order{t: &Table{Deps: Deps{Runtime: rt}, clock: newClock(links.Clock, rt.ID)}}
-	o.forgetRights()
+	o.forgetGrants()
 	o.recalledAllAt = o.t.clock.next()
 	return o
 }
 
-func TestABrokersOwnSendsDoNotExceedTheLimitOfSendRights(t *testing.T) {
-	o := newOrderWithRights(&setTime{})
+func TestABrokersOwnSendsDoNotExceedTheLimitOfSendGrants(t *testing.T) {
+	o := newOrderWithGrants(&setTime{})
 	for i := range key(32_768 + 1) {
 		o.addClaims(&question{Sends: []key{firstGroup + i}}, o.t.clock.next())
 	}
 	if len(o.byGroup) != 1 {
-		t.Errorf("the broker keeps %d rights, want only the last", len(o.byGroup))
+		t.Errorf("the broker keeps %d grants, want only the last", len(o.byGroup))
 	}
 }
 
-func TestSendRightsAreForgottenAtTheirLimit(t *testing.T) {
+func TestSendGrantsAreForgottenAtTheirLimit(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		granted     int
@@ -53,7 +53,7 @@ func TestSendRightsAreForgottenAtTheirLimit(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			env := &setTime{}
-			o := newOrderWithRights(env)
+			o := newOrderWithGrants(env)
 			grant := func(k key) { o.hearSends(&question{Sends: []key{k}, Claims: []key{k}}) }
 			for i := range c.granted {
 				grant(firstGroup + key(i))
@@ -66,10 +66,10 @@ func TestSendRightsAreForgottenAtTheirLimit(t *testing.T) {
 				want = 1
 			}
 			if len(o.byGroup) != want {
-				t.Errorf("the broker keeps %d rights, want %d", len(o.byGroup), want)
+				t.Errorf("the broker keeps %d grants, want %d", len(o.byGroup), want)
 			}
 			if !o.needsRecall(firstGroup) {
-				t.Error("the broker would send without recalling a right that it has granted")
+				t.Error("the broker would send without recalling a grant that it has given")
 			}
 		})
 	}
