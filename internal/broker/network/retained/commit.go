@@ -34,8 +34,8 @@ func (t *Table) StoreStaged(commit int64, x dest.Target) {
 	if !t.linked { // RetainedTime has not dated it
 		v.time = t.nextTime(x.Dest.Name, 0)
 	}
-	s := newStamp(v, t.Runtime.Wall(), liveCopiesOf(x.Dest))
-	t.Journal.PutRecord(stagedKey(commit, x.Dest.Name), s.encode(), m)
+	h := newHeader(v, t.Runtime.Wall(), liveCopiesOf(x.Dest))
+	t.Journal.PutRecord(stagedKey(commit, x.Dest.Name), h.encode(), m)
 }
 
 // DeleteStaged implements dest.Retainer.
@@ -50,7 +50,7 @@ func (t *Table) restoreStaged(rec store.Record) {
 	topic := topicNamed(name)
 	t.Journal.DeleteRecord(rec.Key)
 	t.reportDamage(topic, rec)
-	s, ok := decodeStamp(rec.Value)
+	h, ok := decodeHeader(rec.Value)
 	if !ok {
 		return
 	}
@@ -59,9 +59,9 @@ func (t *Table) restoreStaged(rec store.Record) {
 		m = nil
 	}
 	e := t.entry(topic)
-	// It does replace a version that came while the commit was written, as it did before the crash.
-	s.time = max(s.time, e.time+1)
-	e.stamp = s
+	// The staged message does replace a version that arrived during the commit, as before the crash.
+	h.time = max(h.time, e.time+1)
+	e.header = h
 	e.since = -sweepPeriod // too old for anything of it to be on its way
 	t.setMessage(e, m)
 	t.store(e)

@@ -22,7 +22,7 @@ func (e *entry) isCopy() bool      { return len(e.path) > 0 }
 func (e *entry) isEvicted() bool   { return e.evictedAt != 0 }
 func (e *entry) isTombstone() bool { return e.message == nil && !e.isEvicted() }
 
-// setMessage replaces an entry's message, after its stamp. m may be nil.
+// setMessage replaces an entry's message. The entry's header must be set first. m may be nil.
 func (t *Table) setMessage(e *entry, m *message.Message) {
 	if e.inCopies != nil {
 		t.copies.Remove(e.inCopies)
@@ -83,7 +83,7 @@ func (t *Table) fetchEvicted(filter message.Destination) {
 	}
 }
 
-// fetchFor requests an evicted message for a peer or, if that is nil, for this broker's
+// fetchFor requests an evicted message for a peer or, if peer is nil, for this broker's
 // subscribers.
 func (t *Table) fetchFor(e *entry, peer *link) {
 	if e.fetch == nil {
@@ -113,14 +113,13 @@ func (t *Table) askSources(e *entry) {
 	}
 }
 
-// source returns the peer that a copy came from.
 func (e *entry) source() message.BrokerID { return e.path[len(e.path)-1] }
 
 func withoutClosed(links []*link) []*link {
 	return slices.DeleteFunc(links, func(l *link) bool { return l.Closed })
 }
 
-// repeatFetches asks the sources that a change of the links has brought up.
+// repeatFetches repeats the open fetches after a change of the links, which may bring new sources.
 func (t *Table) repeatFetches() {
 	t.pruneFetches()
 	for _, e := range t.fetching {
@@ -128,7 +127,7 @@ func (t *Table) repeatFetches() {
 	}
 }
 
-// pruneFetches leaves in Table.fetching each entry that has a fetch, once.
+// pruneFetches removes from Table.fetching the duplicates, and the entries without a fetch.
 func (t *Table) pruneFetches() {
 	seen := map[*entry]bool{}
 	t.fetching = slices.DeleteFunc(t.fetching, func(e *entry) bool {
@@ -138,7 +137,7 @@ func (t *Table) pruneFetches() {
 	})
 }
 
-// refill takes an evicted message that has arrived again, and passes it to those who wait for it.
+// refill stores an evicted message that has been fetched, and passes it to those who wait for it.
 func (t *Table) refill(e *entry, a *arrival) {
 	evictedAt := e.evictedAt // setMessage resets this and the fetch
 	f := e.fetch

@@ -17,10 +17,10 @@ import (
 type cause byte
 
 const (
-	noticeOnly cause = iota // the peer only needs the version; never sent
-	changed                 // it has just been published
-	missed                  // a link was missing then
-	asked                   // it answers a want
+	versionOnly cause = iota // the peer only needs the version; never sent
+	changed                  // it has just been published
+	missed                   // a link was missing then
+	asked                    // it answers a want
 )
 
 // demandDelay is how long the subscribers behind a new link or subscription may be unknown to the
@@ -40,7 +40,7 @@ func (l *link) relay(e *entry, why cause) {
 		t.share(e, missed)
 		return
 	}
-	// A broker sends each change to all hubs, and a direct peer is a hub.
+	// Hubs that are directly linked with the sender get the change from the sender itself.
 	t.shareExcept(e, changed, t.Channels.Relay(l.Link, func(to *channels.Link) {
 		if hub := t.byChannel[to]; hub != nil && hub.peerIsHub {
 			hub.queue(e, missed)
@@ -85,13 +85,13 @@ func (t *Table) shareExcept(e *entry, why cause, leftOut []message.BrokerID) {
 			l.queue(e, why)
 		}
 		for _, l := range holding {
-			l.queue(e, noticeOnly)
+			l.queue(e, versionOnly)
 		}
 	})
 }
 
-// whenSafe calls f when no crash of this broker can take an entry out of the network. A spoke must
-// not hear of it sooner, because it drops its older message and would not give the new one back.
+// whenSafe calls f when a crash of this broker can no longer lose an entry. A spoke must not hear
+// of the entry sooner, because it drops its older message, and would not give the new one back.
 func (t *Table) whenSafe(e *entry, f func()) {
 	if e.isCopy() { // the broker that it came from has it too
 		f()
@@ -100,12 +100,12 @@ func (t *Table) whenSafe(e *entry, f func()) {
 	}
 }
 
-// queue sends the state that an entry has when its turn comes.
+// queue schedules an entry for sending. The link sends the state that the entry has by then.
 func (l *link) queue(e *entry, why cause) {
 	if l.Closed || !l.Forwards {
 		return
 	}
-	// On a new link the peer's subscribers may still be unknown, and then no live copy was sent.
+	// On a new link the peer's subscribers may still be unknown, so no live copy may have been sent.
 	if why == changed && l.t.Runtime.Mono()-l.opened < demandDelay {
 		why = missed
 	}
@@ -118,7 +118,7 @@ func (l *link) queue(e *entry, why cause) {
 	l.wake()
 }
 
-// queueMessage answers a needFrame.
+// queueMessage queues an entry with its message, in answer to a needFrame.
 func (l *link) queueMessage(e *entry) {
 	l.queue(e, missed)
 	if c, queued := l.queued[e]; queued {
@@ -128,8 +128,8 @@ func (l *link) queueMessage(e *entry) {
 	}
 }
 
-// encodeNext takes the next change and the next step of a scan, so that neither holds up the other.
-// It reports whether there was any.
+// encodeNext encodes the next change and the next step of a scan, so that neither holds up the
+// other. It reports whether there was either.
 func (l *link) encodeNext() (more bool) {
 	if more = len(l.changes) > 0; more {
 		e := l.changes[0]
@@ -142,7 +142,7 @@ func (l *link) encodeNext() (more bool) {
 		return more
 	}
 	switch s := l.scans[0]; {
-	case s.notices && !l.announces(): // the peer has become a spoke; notices are the last scan
+	case s.versionsOnly && !l.announces(): // the peer has become a spoke; this scan is the last
 		l.scans = nil
 	case !s.begun:
 		s.begun = true
@@ -150,12 +150,12 @@ func (l *link) encodeNext() (more bool) {
 	case len(s.left) > 0:
 		e := s.left[0]
 		s.left = s.left[1:]
-		if s.notices {
-			l.encodeEntry(e, change{why: noticeOnly})
+		if s.versionsOnly {
+			l.encodeEntry(e, change{why: versionOnly})
 		} else if policy.Matches(s.filter, e.name) {
 			l.encodeEntry(e, change{why: asked})
 		}
-	case s.notices:
+	case s.versionsOnly:
 		l.scans = nil
 	default: // the answer to a want is complete
 		l.scans[0] = nil
@@ -166,23 +166,23 @@ func (l *link) encodeNext() (more bool) {
 	return true
 }
 
-// carries reports whether an entry may cross the link, and returns the stamp that it then has.
-func (l *link) carries(e *entry) (s stamp, crosses bool) {
-	s, crosses = e.over(&l.Terms, e.name, l.t.Runtime.ID)
-	return s, crosses && l.Forwards && !e.cached && l.Terms.Permits(e.name) &&
+// carries reports whether an entry may cross the link, and returns the header that it then has.
+func (l *link) carries(e *entry) (h header, crosses bool) {
+	h, crosses = e.over(&l.Terms, e.name, l.t.Runtime.ID)
+	return h, crosses && l.Forwards && !e.cached && l.Terms.Permits(e.name) &&
 		l.Rights.Has(access.Read, e.name)
 }
 
 // encodeEntry adds an entry to the stream, if it may cross the link. The payload is the cause, the
-// topic with a length prefix, and a record.AppendKeyed of the stamp and the message. A noticeFrame
-// leaves the message out. In an entryFrame, no message or an empty one is a tombstone.
+// topic with a length prefix, and a record.AppendKeyed of the header and the message. A
+// versionFrame leaves the message out. In an entryFrame, no message or an empty one is a tombstone.
 func (l *link) encodeEntry(e *entry, c change) {
 	t := l.t
-	s, crosses := l.carries(e)
+	h, crosses := l.carries(e)
 	if !crosses || !t.has(e) {
 		return
 	}
-	s.live = t.liveCopies(e)
+	h.live = t.liveCopies(e)
 	kind := entryFrame
 	m := e.published()
 	why := c.why
@@ -191,17 +191,17 @@ func (l *link) encodeEntry(e *entry, c change) {
 	}
 	switch {
 	case m == nil && e.isEvicted(): // the peer asks for the message if it needs it
-		kind = noticeFrame
+		kind = versionFrame
 	case m != nil && m.Expired(t.Runtime.Wall()):
 		m = nil
-	case why == noticeOnly && e.message != nil:
-		kind = noticeFrame
+	case why == versionOnly && e.message != nil:
+		kind = versionFrame
 		m = nil
 	}
-	if why == noticeOnly {
+	if why == versionOnly {
 		why = missed
 	}
-	head, _ := record.AppendKeyed(appendText([]byte{byte(why)}, e.name.Name), nil, s.encode(), m)
+	head, _ := record.AppendKeyed(appendText([]byte{byte(why)}, e.name.Name), nil, h.encode(), m)
 	if m == nil {
 		l.out = appendFrame(l.out, kind, head)
 	} else {
@@ -209,18 +209,18 @@ func (l *link) encodeEntry(e *entry, c change) {
 	}
 }
 
-// arrival is a peer's entry.
+// arrival is an entry as it has arrived from a peer.
 type arrival struct {
-	stamp
-	topic   message.Destination
-	why     cause
-	notice  bool
-	message *message.Message // as in an entryFrame
+	header
+	topic         message.Destination
+	why           cause
+	isVersionOnly bool
+	message       *message.Message // as in an entryFrame
 }
 
 func (a *arrival) hasMessage() bool { return a.message != nil && len(a.message.Content) > 0 }
 
-func (a *arrival) isTombstone() bool { return !a.notice && !a.hasMessage() }
+func (a *arrival) isTombstone() bool { return !a.isVersionOnly && !a.hasMessage() }
 
 func decodeEntry(kind frameKind, payload []byte) (a arrival, ok bool) {
 	if len(payload) == 0 {
@@ -228,20 +228,20 @@ func decodeEntry(kind frameKind, payload []byte) (a arrival, ok bool) {
 	}
 	name, rest, ok := cutText(payload[1:])
 	rec, err := record.DecodeKeyed("", rest)
-	s, stamped := decodeStamp(rec.Value)
-	a = arrival{s, topicNamed(name), cause(payload[0]), kind == noticeFrame, rec.Message}
+	h, hasHeader := decodeHeader(rec.Value)
+	a = arrival{h, topicNamed(name), cause(payload[0]), kind == versionFrame, rec.Message}
 	if m := a.message; m != nil {
 		knownBody := message.PlainBody <= m.Body && m.Body <= message.BlobBody
-		if a.notice || !knownBody {
+		if a.isVersionOnly || !knownBody {
 			return a, false
 		}
 	}
-	decoded := ok && err == nil && stamped
+	decoded := ok && err == nil && hasHeader
 	knownCause := changed <= a.why && a.why <= asked
-	return a, decoded && knownCause && len(s.path) > 0 && isFilter(a.topic)
+	return a, decoded && knownCause && len(h.path) > 0 && isFilter(a.topic)
 }
 
-// receiveEntry handles an entryFrame or a noticeFrame, and reports whether it is valid.
+// receiveEntry handles an entryFrame or a versionFrame, and reports whether it is valid.
 func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	t := l.t
 	a, ok := decodeEntry(kind, payload)
@@ -255,14 +255,15 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	e := t.entries[a.topic.Name]
 	order := 1 // any version is higher than none
 	if e != nil {
-		// A version from a clock that this broker does not follow must not outlast later publications.
+		// This broker's version is from a clock that is ahead. It must not win against a later
+		// publication.
 		lowerButLater := a.time < e.time && a.wall >= e.wall+minSkewMs
 		if lowerButLater && e.time > t.now()+minSkewMs*microsPerMs {
 			a.time = e.time + 1
 		}
 		order = a.compare(e.version)
 	}
-	if a.notice {
+	if a.isVersionOnly {
 		l.quiet = false
 	}
 	switch {
@@ -273,11 +274,11 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	case order == 0 && !a.restores(e):
 		l.receiveKnown(e, &a)
 	case !t.storesAll() && !t.interestedIn(a.topic):
-		// This spoke has no use for the version, and must not go on offering its older one.
+		// This spoke has no interest in the new version, and must not go on serving its older one.
 		if order > 0 && e != nil {
 			t.forget(e)
 		}
-	case a.notice:
+	case a.isVersionOnly:
 		l.request(a.topic)
 	default:
 		l.hold(t.learn(l, &a))
@@ -302,13 +303,13 @@ func (l *link) receiveOlder(e *entry, a *arrival) {
 		l.t.noteOutdated(e, l.Peer)
 	}
 	if !l.peerIsHub { // a hub gets the newer version as a change, or from the scan
-		l.t.whenSafe(e, func() { l.queue(e, noticeOnly) })
+		l.t.whenSafe(e, func() { l.queue(e, versionOnly) })
 	}
 }
 
 // receiveKnown handles the version that this broker has, which may have come by a better path.
 func (l *link) receiveKnown(e *entry, a *arrival) {
-	if e.widen(a.stamp) {
+	if e.widen(a.header) {
 		l.t.store(e)
 		l.t.share(e, missed)
 	}
@@ -328,26 +329,27 @@ func (l *link) receiveEvicted(e *entry, a *arrival) {
 	case e.fetch == nil: // nobody waits for the message
 	case a.hasMessage():
 		l.t.refill(e, a)
-	case a.notice: // a peer that has just started may not have known the topic when it was asked
+	case a.isVersionOnly: // a starting peer may not have known the topic when it was asked
 		l.request(e.name)
 	}
 }
 
-// request asks for the message of a notice. A peer that sends notices and reads nothing is ignored.
+// request asks a peer for a topic's message. It does nothing while the peer does not read its
+// stream.
 func (l *link) request(topic message.Destination) {
 	if len(l.out) < l.limit(maxFrameBytes) {
 		l.sendFrame(needFrame, topic.Name)
 	}
 }
 
-// hold records that the peer stores an entry's version, if this hub has to tell it of the next.
+// hold records that a spoke stores an entry's version, so that this hub tells it of the next one.
 func (l *link) hold(e *entry) {
 	if l.t.storesAll() && !l.peerIsHub && l.Forwards && !slices.Contains(e.holders, l) {
 		e.holders = append(withoutClosed(e.holders), l)
 	}
 }
 
-// adopt makes a peer's message one of this broker.
+// adopt converts the times and the addressing of a peer's message to those of this broker.
 func (l *link) adopt(a *arrival) {
 	m, t := a.message, l.t
 	a.wall = min(a.wall-l.peerAheadMs, t.Runtime.Wall())
@@ -380,7 +382,7 @@ func (t *Table) learn(from *link, a *arrival) *entry {
 		retained = a.message
 	}
 	e.cached = false // so that replace sees which links could carry it
-	t.replace(e, a.stamp, retained)
+	t.replace(e, a.header, retained)
 	e.cached = !t.storesAll()
 	if retained == nil && a.message != nil {
 		e.clearing = clearingOf(a.message)

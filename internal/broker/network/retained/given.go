@@ -7,28 +7,28 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// given has the subscribers of a topic that have got a retained message ahead of its live copy. It
-// lasts as long as they do, because a live copy can be late by any time.
+// given records which subscribers of a topic have received a retained message ahead of its live
+// copy. It lasts as long as those subscribers, because a live copy can be late by any time.
 type given struct {
 	t      *Table
 	opened []opening       // ascending
 	gifts  map[uint64]gift // by Consumer.Number
 }
 
-// opening is a version that came with all subscriptions in a range of Consumer.Number. So a
-// thousand subscribers of a topic cost as much as one.
+// opening is a version that all consumers in a range of Consumer.Number received when they
+// subscribed. A thousand subscribers of a topic thus cost as much memory as one.
 type opening struct {
 	time     int64
 	from, to uint64
 }
 
-// gift has the times of the versions that a subscriber has got after it was opened.
+// gift has the times of the versions that a subscriber has been given after it subscribed.
 type gift struct {
 	first int64   // came with the subscription, so it and all older ones were published before
 	later []int64 // ascending
-	// lastIsFinal means that no live copy of the last of later is on its way.
+	// lastIsFinal means that the last version in later has no live copy on its way.
 	lastIsFinal bool
-	// keepsOlder means that the subscriber must get the live copies which these have overtaken.
+	// keepsOlder means that the subscriber must still get the live copies that are older than later.
 	keepsOlder bool
 }
 
@@ -71,7 +71,6 @@ func (g *given) noteGift(s *subscriber, o owed, first bool) {
 	g.gifts[s.Number()] = x
 }
 
-// openingOf returns the index of the opening that includes a consumer.
 func (g *given) openingOf(number uint64) (i int, found bool) {
 	return slices.BinarySearchFunc(g.opened, number, func(o opening, number uint64) int {
 		switch {

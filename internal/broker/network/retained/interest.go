@@ -97,7 +97,7 @@ type wait struct {
 
 // Await asks a spoke's peer for the retained messages of those filters that a user may read. If
 // they are all here already, it returns false. Otherwise it calls done later, when they have
-// arrived or the peer is silent.
+// arrived or the peer is unresponsive.
 func (t *Table) Await(filters []message.Destination, user *access.Rights,
 	done func()) (waits bool) {
 	if t.storesAll() || len(t.links) == 0 {
@@ -132,7 +132,7 @@ func (w *wait) giveUp() {
 	w.done()
 }
 
-// answered notes that one link has answered for an interest, or never will.
+// answered records that one link has answered for an interest, or never will.
 func (t *Table) answered(i *interest) {
 	i.unanswered--
 	if i.unanswered > 0 {

@@ -23,19 +23,19 @@ const (
 	// send such a broker everything.
 	pairFrame frameKind = 'P'
 	// wantFrame asks for the entries that match a filter, and for their changes until unwantFrame.
-	// doneFrame follows the former.
+	// doneFrame follows the matching entries.
 	wantFrame   frameKind = 'W'
 	unwantFrame frameKind = 'U'
 	doneFrame   frameKind = 'D'
-	// entryFrame and noticeFrame are described at encodeEntry. needFrame asks for the message of a
-	// notice.
-	entryFrame  frameKind = 'E'
-	noticeFrame frameKind = 'N'
-	needFrame   frameKind = 'G'
+	// entryFrame has an entry, and versionFrame only its version; see encodeEntry. needFrame asks for
+	// the message of such a version.
+	entryFrame   frameKind = 'E'
+	versionFrame frameKind = 'N'
+	needFrame    frameKind = 'G'
 )
 
-// A peer's wants and waiting scans may take maxWantBytes, where each counts as wantBytes plus the
-// length of its filter.
+// A peer's wants and waiting scans may use maxWantBytes of memory. Each counts as wantBytes plus
+// the length of its filter.
 const (
 	maxWantBytes = 64 << 20
 	wantBytes    = 256
@@ -59,13 +59,13 @@ type link struct {
 	queued  map[*entry]change // those in changes
 	scans   []*scan
 
-	// The brokers are in step once they have compared their entries. That has no last frame, so it
-	// counts as finished after a sweep period without a notice.
+	// inStep means that the brokers have compared their entries. That comparison has no last frame, so
+	// it counts as finished after a sweep period without a versionFrame.
 	inStep bool
-	quiet  bool // no notice has arrived since the last sweep
+	quiet  bool // no versionFrame has arrived since the last sweep
 }
 
-// change is an entry that waits for the window.
+// change is an entry that waits for room in the stream's window.
 type change struct {
 	why cause
 	// needed is the message of neededVersion, for which the peer has asked. It is sent even if it is
@@ -84,12 +84,12 @@ type want struct {
 // Number implements lists.Numbered.
 func (w *want) Number() uint64 { return w.number }
 
-// scan sends the entries that a filter matches, or a notice of each stored entry.
+// scan sends the entries that a filter matches, or the version of each stored entry.
 type scan struct {
-	filter  message.Destination
-	notices bool
-	begun   bool
-	left    []*entry
+	filter       message.Destination
+	versionsOnly bool
+	begun        bool
+	left         []*entry
 }
 
 func (t *Table) linkOpened(c *channels.Link) {
@@ -171,14 +171,13 @@ func (l *link) dropQuestions() {
 	clear(l.unanswered)
 }
 
-// receiveFrame handles a frame, and reports whether it is valid.
 func (l *link) receiveFrame(kind frameKind, payload []byte) (valid bool) {
 	switch kind {
 	case hubFrame, spokeFrame:
 		l.setPeerRole(kind == hubFrame)
 	case pairFrame:
 		l.pairNext = true
-	case entryFrame, noticeFrame:
+	case entryFrame, versionFrame:
 		return l.Receives && l.receiveEntry(kind, payload)
 	case wantFrame:
 		return l.Forwards && l.addWant(topicNamed(string(payload)))
@@ -228,13 +227,13 @@ func (l *link) setPeerRole(storesAll bool) {
 	t.repeatFetches()
 }
 
-// announces reports whether the peer must hear of every stored entry.
+// announces reports whether the peer is a hub, which must hear of every stored entry.
 func (l *link) announces() bool { return l.Forwards && l.peerKnown && l.peerIsHub }
 
-// announceAll replaces any earlier scan of notices.
+// announceAll sends the version of each stored entry. It replaces any earlier scan that does so.
 func (l *link) announceAll() {
-	l.scans = slices.DeleteFunc(l.scans, func(s *scan) bool { return s.notices })
-	l.scans = append(l.scans, &scan{filter: everything, notices: true})
+	l.scans = slices.DeleteFunc(l.scans, func(s *scan) bool { return s.versionsOnly })
+	l.scans = append(l.scans, &scan{filter: everything, versionsOnly: true})
 	l.wake()
 }
 
@@ -249,9 +248,9 @@ func (l *link) addWant(filter message.Destination) (valid bool) {
 		nameindex.Add(&l.t.wants, filter, w)
 		l.wantBytes += size
 	}
-	// An answer goes ahead of the notices, which are always the last scan, since subscribers wait.
+	// Subscribers wait for the answer, so it goes ahead of the scan of versions, which is always last.
 	at := len(l.scans)
-	if at > 0 && l.scans[at-1].notices {
+	if at > 0 && l.scans[at-1].versionsOnly {
 		at--
 	}
 	l.scans = slices.Insert(l.scans, at, &scan{filter: filter})

@@ -21,9 +21,9 @@ func TestAnEntryKeepsItsBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, ok := decodeEntry(entryFrame, raw[3:]) // after the kind and two bytes of length
-	want := stamp{version: version{1700000001003000, "ID:hub"}, wall: 1700000001003, routes: true,
+	want := header{version: version{1700000001003000, "ID:hub"}, wall: 1700000001003, routes: true,
 		path: []message.BrokerID{"ID:hub"}}
-	if !ok || !reflect.DeepEqual(a.stamp, want) || a.topic.Name != "config" || a.why != asked ||
+	if !ok || !reflect.DeepEqual(a.header, want) || a.topic.Name != "config" || a.why != asked ||
 		string(a.message.Content) != "on" {
 		t.Fatalf("read as %+v, %v", a, ok)
 	}

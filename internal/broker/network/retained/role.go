@@ -58,7 +58,7 @@ func (t *Table) OneHopPeers() (names []string) {
 		terms := &l.Terms
 		ttlOfOne := terms.ConsumerTTL == 1 || terms.MessageTTL == 1
 		oneHop := !terms.Routed && ttlOfOne
-		// Between two hubs, each broker may well have a link to each other.
+		// A TTL of 1 between two hubs is not reported, because all brokers may be directly linked.
 		hasSpoke := t.role == spoke || !l.peerIsHub
 		if oneHop && l.peerKnown && hasSpoke && terms.FollowDevices {
 			names = append(names, l.PeerName)

@@ -20,10 +20,9 @@ import (
 // with the first in µs and the second in ms. The chunk may be empty.
 const commandKind = "retained"
 
-// Limits of a stream, in bytes.
 const (
 	chunkBytes = 6 << 10
-	// The unacknowledged bytes of a link. Those of a large hub share its memory.
+	// These limit the unacknowledged bytes of a link. The links of a large hub share its memory.
 	windowBytes    = 256 << 10
 	hubWindowBytes = 48 << 10
 	ackBytes       = 16 << 10 // the receiver acknowledges no less than this
@@ -115,7 +114,6 @@ func (l *link) sendChunk(chunk []byte) {
 	l.acks = 0
 }
 
-// sendTime sends an empty chunk to each peer.
 func (t *Table) sendTime(struct{}) {
 	for _, l := range t.links {
 		l.sendChunk(nil)
@@ -157,7 +155,7 @@ func (t *Table) receive(from *channels.Link, body string) (valid bool) {
 	return valid
 }
 
-// acknowledge waits for the store, so that the peer sends no faster than the disk writes.
+// acknowledge confirms received bytes once they are stored, so the peer cannot outrun the disk.
 func (l *link) acknowledge(bytes int) {
 	l.received += bytes
 	if l.received < ackBytes {
@@ -204,7 +202,8 @@ func (l *link) receiveChunk(chunk []byte) (valid bool) {
 	}
 }
 
-// frameLimit excludes the messages that this broker could not retain.
+// frameLimit returns the largest frame that is accepted. This broker could retain no larger
+// message.
 func (l *link) frameLimit() int64 {
 	most := int64(l.limit(maxFrameBytes))
 	if memory := l.t.Dests.Memory.Limit(); memory > 0 {
@@ -213,7 +212,6 @@ func (l *link) frameLimit() int64 {
 	return most
 }
 
-// limit lowers a limit for an untrusted peer.
 func (l *link) limit(bytes int) int {
 	if l.Trusted {
 		return bytes

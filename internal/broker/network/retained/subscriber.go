@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// How long a retained message waits for its live copy before it takes its place: if that is known
-// to be in doubt, and as a precaution.
+// How long a retained message waits for its live copy before it is delivered in that copy's place:
+// liveDelay if the live copy is likely to be missing, and otherwise precautionDelay.
 const (
 	liveDelay       = time.Second
 	precautionDelay = 30 * time.Second
@@ -24,13 +24,13 @@ type subscriber struct {
 	*consumer.Consumer
 	interests []*interest
 	sequence  uint64 // Table.numbers when it subscribed last
-	// wantsAll means that it was due every retained message at that moment. fromStart means that it
-	// also was when its subscription began.
+	// wantsAll means that the subscriber asked for all retained messages when it subscribed last.
+	// fromStart means that it also did when its subscription began.
 	wantsAll  bool
 	fromStart bool
 	newUntil  time.Duration // until then, other brokers may not know of it; monotonic
-	// skippedUpTo replaces sequence for the topics whose live messages were all published before it
-	// subscribed, and arrived later.
+	// skippedUpTo replaces sequence for each topic whose live messages were all published before the
+	// subscriber came, and arrived afterwards.
 	skippedUpTo map[string]uint64
 	owed        []owed
 }
@@ -45,8 +45,8 @@ type owed struct {
 	precaution bool
 }
 
-// lastLive describes what was published to a topic while it had subscribers. The numbers are
-// Table.numbers at those moments.
+// lastLive describes the messages that a topic has delivered to subscribers. The fields that end in
+// At are the values of Table.numbers at those moments.
 type lastLive struct {
 	newest   int64 // the highest time of a live copy
 	newestAt uint64
@@ -94,8 +94,8 @@ func (t *Table) getsRetained(c *consumer.Consumer, filter message.Destination) b
 }
 
 // retainedSent handles an MQTT SUBSCRIBE that has opened no retroactive consumer: one of a resumed
-// session, a repeated one, or one with a queue. It has got the messages that are here, and is owed
-// those that are not. Its consumer has only this filter.
+// session, a repeated one, or one with a queue. The subscriber has received the messages that are
+// here, and is owed the others. Its consumer has only this filter.
 func (t *Table) retainedSent(x consumer.RetainedSent) {
 	s := t.subscribers[x.Consumer.Number()]
 	if s == nil {
@@ -125,7 +125,6 @@ func (t *Table) addInterests(s *subscriber, filter message.Destination) {
 
 func (s *subscriber) readsQueue() bool { return s.Info().Destination.IsQueue() }
 
-// subscribersOf returns the subscribers that get a topic's retained message.
 func (t *Table) subscribersOf(d *dest.Destination) (all []*subscriber) {
 	for _, c := range d.Consumers {
 		if s := t.subscribers[c.Number()]; s != nil {
@@ -144,7 +143,7 @@ func (t *Table) subscribersOf(d *dest.Destination) (all []*subscriber) {
 			onQueues = append(onQueues, i.onQueues...)
 		}
 	}
-	// A user's rights may overlap.
+	// A subscriber can be listed twice, because its user's permissions may overlap.
 	slices.SortFunc(onQueues, func(a, b *subscriber) int {
 		return cmp.Compare(a.Number(), b.Number())
 	})
@@ -211,7 +210,7 @@ func (t *Table) Predates(c dest.Consumer, x dest.Target) {
 	if e == nil || e.time != x.Message.Arrival || !s.wantsAll {
 		return
 	}
-	// The retained message has come first, and may have been left to this copy.
+	// The retained message arrived before this live copy, and may have been withheld because of it.
 	isOwed := slices.ContainsFunc(s.owed, func(o owed) bool {
 		return o.entry == e && o.version == e.version
 	})
@@ -222,19 +221,19 @@ func (t *Table) Predates(c dest.Consumer, x dest.Target) {
 	t.owe(s, owed{entry: e, version: e.version, message: e.message, since: t.Runtime.Mono()})
 }
 
-// hasSkipped reports whether the live copy of an entry has passed a subscriber by.
+// hasSkipped reports whether a subscriber has missed the live copy of an entry; see Predates.
 func (t *Table) hasSkipped(s *subscriber, d *dest.Destination, e *entry) bool {
 	last := t.lastLive.Peek(d)
 	return s.skippedUpTo[d.Name.Name] != 0 && last != nil && last.newest == e.time
 }
 
-// subscribedAt returns the value of Table.numbers after which it gets a topic's live messages.
+// subscribedAt returns the value of Table.numbers after which s gets a topic's live messages.
 func (s *subscriber) subscribedAt(d *dest.Destination) uint64 {
 	return max(s.sequence, s.skippedUpTo[d.Name.Name])
 }
 
-// liveCopies is e.live, except that copies which are not stored are no longer worth waiting for
-// after a while. If one arrives nevertheless, given recognizes it.
+// liveCopies returns e.live, but after sweepPeriod it no longer expects live copies that are not
+// stored. If one arrives nevertheless, given recognizes it.
 func (t *Table) liveCopies(e *entry) liveCopies {
 	if e.live == sentCopies && t.Runtime.Mono()-e.since >= sweepPeriod {
 		return noCopies
@@ -252,7 +251,7 @@ func (t *Table) expectsLive(d *dest.Destination, e *entry) bool {
 // catchUp gives a version that a peer has sent to the subscribers that may get no live copy.
 func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 	now := t.Runtime.Mono()
-	// Stored copies make up for a missing link, together with the messages before them.
+	// A stored live copy still arrives after a missing link, together with the messages before it.
 	storedCopyComes := e.live == storedCopies && len(d.Bindings) > 0
 	missedByAll := why != changed && !storedCopyComes
 	o := owed{entry: e, version: e.version, message: e.published(), since: now}
@@ -260,7 +259,8 @@ func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 		switch {
 		case !t.lacks(s, o):
 		case s.readsQueue():
-			// A queue cannot tell a live copy that it has had, so it gets only what answers its filter.
+			// A queue would deliver the live copy too, because given cannot filter it. So such a subscriber
+			// gets only the versions that answer its subscribe.
 			if why == asked && e.message != nil {
 				t.give(s, o, true)
 			}
@@ -272,7 +272,7 @@ func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 		case missedByAll || now < s.newUntil || t.hasSkipped(s, d, e):
 			t.owe(s, o)
 		case s.Durable() == nil:
-			// Nothing keeps its live copy if the demand is late, or if a link further away breaks.
+			// No broker stores this live copy, so it is lost if the demand is late or a distant link breaks.
 			precaution := o
 			precaution.precaution = true
 			t.owe(s, precaution)
@@ -330,8 +330,8 @@ func (t *Table) lacks(s *subscriber, o owed) bool {
 	return !hadOther && !hadLive && last.newest <= e.time
 }
 
-// settle gives a subscriber the versions whose live copies are overdue. While some still arrive,
-// the others are probably behind them in a backlog.
+// settle gives a subscriber the versions whose live copies are overdue. While some live copies
+// still arrive, the others are probably behind them in a backlog.
 func (t *Table) settle(s *subscriber) {
 	if s.Closed() || t.Runtime.Stopping() {
 		return

@@ -20,11 +20,10 @@ import (
 	"hopwire/internal/store"
 )
 
-// recordPrefix and a topic's name are the key of its record. The value is the stamp, which releases
-// before network.DeviceLevel neither write nor read. A tombstone has no message.
+// recordPrefix and a topic's name are the key of its record. The value is the header, which
+// releases before network.DeviceLevel neither write nor read. A tombstone has no message.
 const recordPrefix = "retained/"
 
-// sweepPeriod is how often old state is dropped.
 const sweepPeriod = time.Minute
 
 // Deps are the parts of the broker that a Table uses.
@@ -75,11 +74,11 @@ type Table struct {
 
 // entry is the state of one topic.
 type entry struct {
-	stamp
+	header
 	name    message.Destination
 	number  uint64
 	message *message.Message // also in the topic's recovery buffer; nil if cleared or evicted
-	// clearing stands for the message that has cleared the topic. It is not stored.
+	// clearing is what subscribers need of the message that has cleared the topic. It is not stored.
 	clearing *message.Message
 	cached   bool // a spoke has it only for its subscribers, and does not store it
 	stored   bool
@@ -90,14 +89,14 @@ type entry struct {
 	inCopies  *list.Element // set if message is a copy
 	evictedAt uint64        // Table.numbers when the copy was evicted, or 0
 	fetch     *fetch        // nil unless somebody waits for the evicted copy
-	// outdatedElsewhere means that a peer holds an older version, and cannot be told.
+	// outdatedElsewhere means that a peer holds an older version, which its link cannot replace.
 	outdatedElsewhere bool
 }
 
 // Number implements lists.Numbered.
 func (e *entry) Number() uint64 { return e.number }
 
-// published returns the message or the one that cleared it, or nil.
+// published returns the retained message, or else the message that has cleared the topic, or nil.
 func (e *entry) published() *message.Message {
 	if e.message != nil {
 		return e.message
@@ -150,18 +149,18 @@ func (t *Table) reportDamage(topic message.Destination, rec store.Record) {
 func (t *Table) restore(topic message.Destination, rec store.Record) {
 	t.reportDamage(topic, rec)
 	m := rec.Message
-	s, stamped := decodeStamp(rec.Value)
-	if !stamped && m == nil {
+	h, hasHeader := decodeHeader(rec.Value)
+	if !hasHeader && m == nil {
 		t.Journal.DeleteRecord(rec.Key)
 		return
 	}
-	if !stamped {
-		// An earlier release has stored it. It counts as published here, when it arrived.
+	if !hasHeader {
+		// An earlier release stored the record. The message counts as published here, when it arrived.
 		v := version{max(0, m.BrokerInTime) * microsPerMs, t.Runtime.ID}
-		s = newStamp(v, m.BrokerInTime, noCopies)
+		h = newHeader(v, m.BrokerInTime, noCopies)
 	}
 	e := t.entry(topic)
-	e.stamp = s
+	e.header = h
 	e.stored = true
 	e.since = -sweepPeriod // too old for anything of it to be on its way
 	switch {
@@ -184,7 +183,6 @@ func (t *Table) nextNumber() uint64 {
 	return t.numbers
 }
 
-// entry returns the entry of a topic, and creates it if necessary.
 func (t *Table) entry(topic message.Destination) *entry {
 	e := t.entries[topic.Name]
 	if e == nil {
@@ -199,7 +197,7 @@ func (t *Table) entry(topic message.Destination) *entry {
 	return e
 }
 
-// has is false for an entry that has been forgotten.
+// has is false for an entry that has been forgotten, to which lists may still point.
 func (t *Table) has(e *entry) bool { return t.entries[e.name.Name] == e }
 
 // maxSorted is the number of matches above which a scan examines all entries, a few at a time,
@@ -266,7 +264,7 @@ func (t *Table) topicRemoved(d *dest.Destination) {
 	if e == nil || e.name != d.Name {
 		return
 	}
-	// A topic whose copy is evicted looks unused.
+	// A topic whose copy is evicted looks unused, so its removal as inactive must clear nothing.
 	deletedWhileEvicted := e.isEvicted() && d.RemovedFor != message.Inactive
 	if e.message != nil || deletedWhileEvicted {
 		t.publish(d.Name, nil, nil, noCopies)
@@ -290,14 +288,15 @@ func (t *Table) nextTime(topic message.Destination, age int64) int64 {
 	return at
 }
 
-// publish makes a new version. m is nil if the topic is cleared, by the message sent if any.
+// publish makes a new version. m is nil if the topic is cleared. sent is the client's message, or
+// nil.
 func (t *Table) publish(topic message.Destination, m, sent *message.Message, live liveCopies) {
 	e := t.entry(topic)
 	v := version{t.nextTime(topic, 0), t.Runtime.ID}
 	if t.linked && sent != nil && sent.Arrival > e.time {
 		v.time = sent.Arrival // unless another version has come during a commit
 	}
-	t.replace(e, newStamp(v, t.Runtime.Wall(), live), m)
+	t.replace(e, newHeader(v, t.Runtime.Wall(), live), m)
 	e.cached = false
 	if m == nil && sent != nil {
 		e.clearing = clearingOf(sent)
@@ -307,12 +306,12 @@ func (t *Table) publish(topic message.Destination, m, sent *message.Message, liv
 }
 
 // replace gives an entry another version. m is nil for a tombstone.
-func (t *Table) replace(e *entry, s stamp, m *message.Message) {
+func (t *Table) replace(e *entry, h header, m *message.Message) {
 	var source message.BrokerID
 	if e.isCopy() && !e.isTombstone() {
 		source = e.source()
 	}
-	e.stamp = s
+	e.header = h
 	e.clearing = nil
 	e.since = t.Runtime.Mono()
 	t.setMessage(e, m)
@@ -341,7 +340,7 @@ func (t *Table) store(e *entry) {
 func (t *Table) changeRecord(e *entry) {
 	m := e.message
 	key := recordPrefix + e.name.Name
-	// Flow control keeps a client's persistent messages from a full disk, but not the others.
+	// Flow control has checked the disk only for the persistent messages of this broker's clients.
 	admitted := m != nil && m.Persistent && !e.isCopy()
 	messageFits := func() bool { return admitted || !t.Journal.DiskFullWith(0) }
 	// A tombstone that replaces a record needs no more space.

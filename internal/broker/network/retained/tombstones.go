@@ -21,7 +21,7 @@ const (
 type tombstoneSweep struct {
 	t      *Table
 	excess int
-	// allInStep means that each peer has compared its messages with this broker's.
+	// allInStep means that each peer has compared its entries with this broker's; see link.inStep.
 	allInStep bool
 	// sharedUpTo is the number of the last entry that a peer which is not in step can have heard of.
 	// Later tombstones may go to keep the limit, so a peer that never returns costs bounded memory.
@@ -45,7 +45,7 @@ func (t *Table) newTombstoneSweep() *tombstoneSweep {
 	}
 	leftAt := map[message.BrokerID]uint64{}
 	for _, p := range t.Peers.Peers(network.PeerLinked, network.PeerAway, network.PeerRetired) {
-		// A peer that only time has retired may still bring an older version back.
+		// A peer that is retired only because of a long absence may still bring an older version back.
 		mayReturn := p.State != network.PeerRetired || p.Cause == network.LongAway
 		if peer := p.ID; mayReturn && !inStep[peer] {
 			leftAt[peer] = max(t.leftAt[peer], t.restoredUpTo)
@@ -57,7 +57,6 @@ func (t *Table) newTombstoneSweep() *tombstoneSweep {
 	return s
 }
 
-// drops reports whether a tombstone is to be forgotten.
 func (s *tombstoneSweep) drops(e *entry) bool {
 	rt := s.t.Runtime
 	onItsWay := rt.Mono()-e.since < sweepPeriod && len(s.t.links) > 0
@@ -72,18 +71,18 @@ func (s *tombstoneSweep) drops(e *entry) bool {
 	return old || surplus
 }
 
-// noteReplaced is called when an entry has got a new version in place of one from a peer.
+// noteReplaced checks whether source, from which an entry's last version came, can get the new one.
 func (t *Table) noteReplaced(e *entry, source message.BrokerID) {
 	if e.outdatedElsewhere || message.Visited(e.path, source) {
 		return
 	}
-	// A peer without a link offers its version again when it returns.
+	// A peer without a link announces its version again when it returns.
 	if t.Channels.Has(source) {
 		t.noteOutdated(e, source)
 	}
 }
 
-// noteOutdated records that a linked peer holds an older version, if it cannot be told so.
+// noteOutdated records that a linked peer keeps an older version, if no link can carry the new one.
 func (t *Table) noteOutdated(e *entry, peer message.BrokerID) {
 	told := slices.ContainsFunc(t.links, func(l *link) bool {
 		if l.Peer != peer {
