@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// A loan that no member has taken after loanWait goes back, because others may be idle.
+	// A loan that no member has taken after loanWait goes back, because members elsewhere may be idle.
 	loanWait  = 2 * time.Second
 	loanSweep = 500 * time.Millisecond
 	// maxWaiting is the backlog from which a group accepts no loan.
@@ -37,21 +37,21 @@ type loan struct {
 	key    loanKey
 	from   message.BrokerID
 	target message.BrokerID
-	// redelivery is the entry's count before any member here has had it.
+	// redelivery is the entry's redelivery count before any member here has received it.
 	redelivery int32
 	answers    *answers
 	asker      *link // the lender's new link, on which it has asked about the loan
 	removed    bool  // the entry has expired or is a dead letter, and that is being stored
 }
 
-// borrowed are the loans of a group, oldest first. Answered ones are removed from time to time.
+// borrowed has a group's loans from peers, oldest first. Answered loans are removed lazily.
 type borrowed struct {
 	all      []*loan
 	open     map[loanKey]*loan // those without an answer
 	answered int
 	sweeping bool
-	// failed has the failed deliveries (maxDeliveryAttempts) of loans that were given back. A crash
-	// of the last member here returns them all, and the lender does not learn why.
+	// failed counts the failed deliveries (maxDeliveryAttempts) of the loans that were given back. A
+	// crash of the last member here returns all loans, and the lender does not learn why.
 	failed map[message.MessageID]int
 }
 
@@ -105,13 +105,13 @@ func (x *borrowed) add(b *loan) {
 	}
 }
 
-// resumeLoan reports whether a member here has had a message since an earlier link. It then gives
-// the answer that the lender has missed, now or when that is known. A lender repeats such a loan if
-// it is of an earlier release, or after its inDoubtTimeout.
+// resumeLoan reports whether a loan repeats one that a member here received over an earlier link.
+// It then gives the answer that the lender has missed, now or when that is known. A lender repeats
+// a loan if it is of an earlier release, or after its inDoubtTimeout.
 func (g *group) resumeLoan(key loanKey, s *ingress.Send) bool {
 	b := g.loans.open[key]
 	switch {
-	case s.Message.RedeliveryCounter == 0: // a repeated loan is always marked as redelivered
+	case s.Message.RedeliveryCounter == 0: // a repeated loan always has the redelivered flag
 		return false
 	case g.t.consumed.has(key):
 		s.Answer(nil)
@@ -129,7 +129,7 @@ func (g *group) resumeLoan(key loanKey, s *ingress.Send) bool {
 	return true
 }
 
-// hasComeRound reports whether m is this loan itself, which other brokers have passed back.
+// hasComeRound reports whether m is this same loan, which other brokers have passed in a circle.
 func (b *loan) hasComeRound(m *message.Message) bool {
 	here := b.g.t.Runtime.ID
 	return message.Visits(m.BrokerPath, here) > message.Visits(b.entry.Message.BrokerPath, here)
@@ -169,8 +169,8 @@ func (b *loan) answer(err error) {
 	}
 }
 
-// mayTake reports whether the loan may go on by a lender's route. While brokers disagree about
-// routes it could otherwise circle.
+// mayTake reports whether the loan may be lent on along x's route. While brokers disagree about
+// routes, it could otherwise circle.
 func (b *loan) mayTake(x *lender) bool {
 	leadsToTarget := b.target == "" || b.target == x.origin()
 	// One earlier visit is allowed, because a message may go back to a broker that has forwarded it.
@@ -220,7 +220,7 @@ func (g *group) returnUnwanted() {
 	}
 }
 
-// returnAll answers all loans of a subscription that is removed with their entries.
+// returnAll gives back all loans of a subscription that is being removed with its messages.
 func (g *group) returnAll() {
 	for _, b := range g.loans.all {
 		b.answer(errReturned)

@@ -13,9 +13,10 @@ import (
 	"hopwire/internal/store"
 )
 
-// This file has what a borrower remembers of consumed loans, whose lenders may still ask for them.
+// This file has a borrower's record of consumed loans, about which their lenders may still ask.
 
-// Both commands have a number. The lender returns it when the earlier answers are in its store.
+// A borrower sends kindSettle with a number. The lender returns that number in kindSettled when it
+// has stored the earlier answers, so that the borrower can forget them.
 const (
 	kindSettle  = "share-settle"
 	kindSettled = "share-settled"
@@ -26,7 +27,7 @@ const (
 	settleDelay = 500 * time.Millisecond
 	// maxConsumed limits the keys that a broker stores, and those that one peer has not settled.
 	maxConsumed = 1 << 18
-	// consumedAge is how long it stores them at least.
+	// consumedAge is how long a broker stores those keys at least.
 	consumedAge = 7 * 24 * time.Hour
 	// keysPerRecord makes a record of about 20 kB.
 	keysPerRecord = 1000
@@ -34,20 +35,21 @@ const (
 	consumedPrefix = "share-consumed/"
 )
 
-// answers are the loans of one peer that members have consumed, until the peer has settled them.
+// answers has the keys of a peer's loans that members have consumed, until the peer has confirmed
+// by kindSettled that it has stored the answers.
 type answers struct {
 	peer message.BrokerID
 	link *link // on which they are settled; nil for a peer of an earlier release
 	keys lists.FIFO[loanKey]
 	// inDoubt means that the links to the peer have changed, so an answer may not reach it. The peer's
-	// later loans have new answers.
+	// later loans use a new value of this type.
 	inDoubt bool
-	// settling is the number of keys that the kindSettle with the number round is about.
+	// settling is the number of keys that the open kindSettle covers, and round is that command's
+	// number.
 	settling int
 	round    uint64
 }
 
-// answersTo returns the current answers to a peer.
 func (t *Table) answersTo(peer message.BrokerID) *answers {
 	a := t.answers[peer]
 	if a == nil {
@@ -102,7 +104,7 @@ func (t *Table) onSettle(l *link, round string) bool {
 	if _, err := strconv.ParseUint(round, 10, 64); err != nil || !l.Forwards {
 		return false
 	}
-	// Only the latest is answered, so that a full disk does not collect them.
+	// Only the latest kindSettle is answered, so that they do not pile up while the disk is full.
 	waiting := l.settle != ""
 	l.settle = round
 	if !waiting {
@@ -132,7 +134,6 @@ func (t *Table) onSettled(l *link, round string) bool {
 	return l.Receives
 }
 
-// consumedRecord is the stored form of some keys.
 type consumedRecord struct {
 	Version int    `json:"version"`
 	Time    int64  `json:"time"` // of the wall clock, in milliseconds
@@ -147,7 +148,6 @@ type consumedSet struct {
 	last  uint64                   // the number of the newest part
 }
 
-// consumedPart has the keys of one record.
 type consumedPart struct {
 	number uint64
 	time   int64

@@ -1,17 +1,28 @@
 // Package sharing makes a shared subscription, of MQTT or of JMS 2, one group across the Hopwire
 // brokers of a network. It owns what this broker knows of each group's members elsewhere.
 //
+// Terms:
+//
+//	group, member  a shared subscription; one of its consumers or MQTT sessions
+//	route          a path to the members on one broker, and the topics that it carries
+//	member routes  the routes of one group that a peer has advertised
+//	window         the sum of the prefetch sizes of a route's connected members
+//	feed           to add a published message to a group, which only one broker does
+//	loan           a message that a lender sends to a borrower, and keeps until it is consumed
+//	in doubt       said of a loan whose answer may have been lost
+//	spoke, hub     a broker with one peer; that peer
+//
 // # The states of a group on one broker
 //
 //	          a member connects                          its last member leaves,
-//	absent ---------------------> HERE <-------------.   and a peer has an offer
+//	absent ---------------------> HERE <-------------.   and a peer has routes
 //	  | ^                          | |   a member    |
 //	  | '--------------------------' |   connects    |
 //	  |  its last member leaves,     '-------------> FORMER
-//	  |  and no peer has an offer                    |
-//	  |                                              | the last offer is withdrawn
+//	  |  and no peer has routes                      |
+//	  |                                              | the last route is withdrawn
 //	  '---------------> REMOTE ----------------------+--------------------------> absent
-//	   a peer offers      | a member connects
+//	   a peer advertises  | a member connects
 //	   a route            '------------------> HERE
 //
 // In each state but absent, the broker has the group's durable subscription. It advertises that as
@@ -45,15 +56,15 @@
 //
 // # Routes
 //
-// The receiving side of a link offers its routes to the side that forwards (protocol.go). They are
-// a path vector with one route for each broker that has members, narrowed on each link by its
-// lists, TTLs and rights (route.go). A route has a window only while its links are up and members
-// are connected. Otherwise it just says that the group exists, and which messages to keep. With
-// roamingClients, a peer is not offered the routes of a neighbour with which it is directly linked.
+// The receiving side of a link advertises its member routes to the side that forwards
+// (protocol.go). They are a path vector with one route for each broker that has members, narrowed
+// on each link by its lists, TTLs and permissions (route.go). A route has a window only while its
+// links are up and members are connected. Otherwise it just says that the group exists, and which
+// messages to keep. With roamingClients, a peer is not sent the routes of a neighbour with which it
+// is directly linked.
 //
-// A spoke, which is a broker with one peer, gets the routes summed up. Of MQTT's groups it hears
-// only of those that it has. Its messages for other groups follow the network durable
-// subscriptions, and its hub feeds them.
+// A spoke gets the routes summed up. Of MQTT's groups it hears only of those that it has. Its
+// messages for other groups follow the network durable subscriptions, and its hub feeds them.
 //
 // # Invariants
 //
@@ -62,9 +73,9 @@
 //     lost where members have left, or where another broker has died.
 //  3. Each loan is answered, on its link or after a query. One that no member takes comes back.
 //  4. A message goes to another member only when no member has it or has consumed it, or when a
-//     borrower has stayed away for inDoubtTimeout. It is then marked as redelivered.
-//  5. No fault ends a group. Offers outlive their links and are stored, and a broker passes on the
-//     shortest route to each member's broker even while it uses another.
+//     borrower has stayed away for inDoubtTimeout. It then has the redelivered flag.
+//  5. No fault ends a group. Member routes outlive their links and are stored, and a broker passes
+//     on the shortest route to each member's broker even while it uses another.
 //  6. All brokers apply the same selector to a group, because the group's name depends on it.
 //
 // # Records
@@ -72,7 +83,7 @@
 // N is the id of the durable subscription. Values are JSON with a version.
 //
 //	share/N                the state is REMOTE
-//	share/N/LINK           the routes that a peer last offered, without windows
+//	share/N/LINK           the routes that a peer last advertised, without windows
 //	share-borrower/N/PEER  the peer may have loans
 //	share-consumed/NUMBER  the keys of consumed loans, of any group
 package sharing

@@ -18,14 +18,15 @@ import (
 // This file has the lender's side of loans in doubt.
 
 const (
-	// restartTime is how long after its start a broker expects questions about its last run, at least.
-	// From then on, it forgets a borrower that goes away while no message is in doubt.
+	// restartTime is how long after its start a broker expects queries about its last run, at least.
+	// Afterwards it forgets a borrower that goes away while no message is in doubt.
 	restartTime = 5 * time.Minute
 	// maxPassedOn limits the queries of peers that a group has passed on and not answered yet, and
 	// maxViaBytes the keysCommand.Via of each.
 	maxPassedOn, maxViaBytes = 100 * maxWindow, 2048
 	// maxLoadedBytes limits the messages that a restart puts in doubt, because these stay in memory.
-	// The store may show many more as delivered than were, and those that were come first.
+	// The store may show many more messages as delivered than really were, but the real ones come
+	// first.
 	maxLoadedBytes = 16 * maxLentBytes
 )
 
@@ -43,7 +44,8 @@ type borrower struct {
 	queries  map[loanKey]*query
 }
 
-// query is a message about which peers are asked. This broker has the message, or else a peer asks.
+// query asks borrowers what has become of one loan. Either this broker has the message (entry), or
+// it passes on the query of a peer (asker).
 type query struct {
 	key   loanKey
 	via   []message.BrokerID // see keysCommand
@@ -56,8 +58,8 @@ type query struct {
 type doubts struct {
 	borrowers []*borrower
 	queries   map[loanKey]*query
-	// notFound has the keys that no peer had when a query was passed on. Queries that come by other
-	// ways of a mesh end here.
+	// notFound has the keys that no peer had when a query was passed on. The same query ends here if
+	// it comes again by another path of a mesh.
 	notFound map[loanKey]bool
 }
 
@@ -75,14 +77,14 @@ func (g *group) addBorrower(peer message.BrokerID, name string) *borrower {
 	return p
 }
 
-// noteBorrower is called before the group lends on a link.
+// noteBorrower stores a link's peer as a borrower. It is called before the group lends on the link.
 func (g *group) noteBorrower(l *link) {
 	if l.answersQueries() && !l.Closed && g.borrowerOf(l.Peer) == nil {
 		g.askOn(g.addBorrower(l.Peer, l.PeerName), l)
 	}
 }
 
-// sorted returns the queries in a repeatable order, in which those with one Via are together.
+// sorted returns the queries in a repeatable order, in which those with the same via are adjacent.
 func (p *borrower) sorted() []*query {
 	return slices.SortedFunc(maps.Values(p.queries), func(a, b *query) int {
 		if order := slices.Compare(a.via, b.via); order != 0 {
@@ -162,7 +164,7 @@ func (g *group) restoredBorrowers(except []message.BrokerID) (peers []*borrower)
 // reports whether the asker will get their answer.
 func (g *group) passQueryOn(asker *link, key loanKey, via []message.BrokerID) bool {
 	if q := g.doubts.queries[key]; q != nil {
-		// A second peer gets kindReturned. The lender also waits for the peer that asked first.
+		// A second asker gets kindReturned. That is safe, because the lender also waits for the first.
 		asksAgain := q.asker != nil && q.asker.Peer == asker.Peer
 		if asksAgain {
 			q.asker = asker
@@ -188,7 +190,6 @@ func isLong(via []message.BrokerID) bool {
 	return len(via) > maxHops || bytes > maxViaBytes
 }
 
-// resolve applies a peer's answer for some keys.
 func (g *group) resolve(p *borrower, keys []loanKey, consumed bool) {
 	for _, key := range keys {
 		if q := p.queries[key]; q != nil {
@@ -212,7 +213,7 @@ func (g *group) takeAnswer(p *borrower, q *query, consumed bool) {
 	}
 }
 
-// conclude forgets a query, and answers its asker or releases a message that is not consumed.
+// conclude ends a query. It answers the asker, or releases the message unless that was consumed.
 func (g *group) conclude(q *query, consumed bool) {
 	delete(g.doubts.queries, q.key)
 	for _, p := range q.peers {
@@ -232,7 +233,7 @@ func (g *group) conclude(q *query, consumed bool) {
 	}
 }
 
-// doubtLoans handles the entries that were lent on a link that has closed.
+// doubtLoans puts in doubt the entries that were lent on a link which has closed.
 func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 	p := g.borrowerOf(l.Peer)
 	if p == nil || !l.answersQueries() {
@@ -265,8 +266,8 @@ func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 	}
 }
 
-// awaitOrForget handles a peer that has gone away. Without messages in doubt it is forgotten, but
-// not soon after a restart, when a lender may yet ask about the loans of the last run.
+// awaitOrForget waits for a borrower that has gone away, or forgets it if no message is in doubt.
+// Soon after a restart it is kept, because a lender may still ask about the loans of the last run.
 func (g *group) awaitOrForget(p *borrower) {
 	rt := g.t.Runtime
 	left := g.t.started + max(restartTime, p.timeout) - rt.Mono()
@@ -293,7 +294,6 @@ func (t *Table) linkToAsk(peer message.BrokerID) *link {
 	return t.findLink(func(l *link) bool { return l.Peer == peer && l.Forwards && l.answersQueries() })
 }
 
-// askOn sends a peer all its queries.
 func (g *group) askOn(p *borrower, l *link) {
 	loop.Stop(&p.timer)
 	p.link = l
@@ -306,7 +306,8 @@ func (g *group) askOn(p *borrower, l *link) {
 	}
 }
 
-// askReturningPeer is called for each link that opens and forwards.
+// askReturningPeer repeats the open queries on a new link that forwards. It gives up on a borrower
+// that has been replaced, or whose release answers no query.
 func (g *group) askReturningPeer(l *link) {
 	for _, p := range slices.Clone(g.doubts.borrowers) {
 		switch {
@@ -350,7 +351,7 @@ func (g *group) awaitPeer(p *borrower) {
 	})
 }
 
-// giveUp releases the messages in doubt toward a peer that is away. They may then come twice.
+// giveUp releases the messages in doubt toward a peer that is away. They may be duplicated.
 func (g *group) giveUp(p *borrower) {
 	for _, q := range p.sorted() {
 		if e := q.entry; e != nil {

@@ -37,13 +37,15 @@ func (t *Table) Feed(topic *dest.Destination, m *message.Message) (takers []*des
 	return takers
 }
 
-// refuses returns why the group does not take a message that no other broker has given it, or "".
+// refuses returns why the group does not take a message that no earlier broker has added to it, or
+// "".
 func (g *group) refuses(m *message.Message) message.Reason {
 	switch {
 	case len(m.BrokerPath) > 0 && !g.isHere() && !g.standsInFor(m.BrokerPath):
-		// A broker that does not know the group has sent other copies toward the members' brokers.
+		// An earlier broker did not know the group, and has sent other copies toward the members'
+		// brokers.
 		return message.NotTarget
-	case len(g.offers) == 0, g.isHere() && g.sub.MembersMayRead(m.Destination):
+	case len(g.advertised) == 0, g.isHere() && g.sub.MembersMayRead(m.Destination):
 		return ""
 	case !slices.ContainsFunc(g.routes, func(p path) bool { return p.takes(m, g.t.Runtime.ID) }):
 		return message.NoDemand
@@ -51,9 +53,9 @@ func (g *group) refuses(m *message.Message) message.Reason {
 	return ""
 }
 
-// standsInFor reports whether a broker without members takes the group's copy of a message with
-// that path. It does for a spoke, which may not know the group. It also does for a neighbour that
-// has kept the message, during an outage, for members that have left this broker since.
+// standsInFor reports whether this broker, although it has no members, adds a message with the path
+// via to the group. It does for a spoke, which may not know the group. It also does for a neighbour
+// that has kept the message, during an outage, for members that have left this broker since.
 func (g *group) standsInFor(via []message.BrokerID) bool {
 	return len(via) == 1 && (g.t.spokes[via[0]] || (!g.sub.Remote && g.t.Channels.HasDynamic(via[0])))
 }

@@ -17,9 +17,9 @@ import (
 // This file has what JMS adds to a group: one topic and selector for each name, and unsubscribing.
 
 const (
-	// maxDefinitionBytes limits the name, topic and selector of a group, as JSON, so that an offer
-	// has room for routes too.
-	maxDefinitionBytes = maxOfferBytes - 10_000
+	// maxDefinitionBytes limits the name, topic and selector of a group, as JSON, so that a
+	// routesCommand has room for routes too.
+	maxDefinitionBytes = maxCommandBytes - 10_000
 	// maxEndsSeen limits Table.endsSeen. The copies of one command arrive within moments.
 	maxEndsSeen = 10_000
 	// leaveWait is how long an unsubscribe waits for the news that the members on other brokers have
@@ -31,7 +31,7 @@ const (
 // endCommand says that a client has unsubscribed a group.
 type endCommand struct {
 	Group string `json:"group"`
-	// ID lets each broker execute the command once. A second copy, which has come by a longer way,
+	// ID lets each broker execute the command once. A second copy, which has come by a longer path,
 	// could end a subscription that was created again meanwhile.
 	ID string `json:"id"`
 }
@@ -47,7 +47,8 @@ func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Rights) error 
 	if err := checkDefinition(id, info); err != nil {
 		return err
 	}
-	// The group keeps messages while nobody is connected, so it cannot follow its members' rights.
+	// The group keeps messages while nobody is connected, so it cannot follow its members'
+	// permissions.
 	if !r.HasAll(access.Read, []string{info.Destination.Name}) {
 		return r.DenyStored("join shared subscription "+string(id), info.Destination,
 			"each member needs the right to read all that the wildcard matches")
@@ -72,7 +73,7 @@ func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Rights) error 
 
 func checkDefinition(id network.JMSSubscription, info *message.ConsumerInfo) error {
 	name, topic := info.SubscriptionName, info.Destination
-	offer := offerCommand{Group: name, Topic: topic.Name, Selector: info.Selector}
+	c := routesCommand{Group: name, Topic: topic.Name, Selector: info.Selector}
 	switch {
 	case name != id.GroupName(topic, info.Selector):
 		return message.Errorf(message.Protocol, "the name %.80q is reserved for JMS over AMQP", name)
@@ -81,7 +82,7 @@ func checkDefinition(id network.JMSSubscription, info *message.ConsumerInfo) err
 			" wildcard, and %.200s is a list", topic)
 	case info.NoLocal:
 		return message.Errorf(message.Protocol, "a shared subscription cannot have noLocal")
-	case !validName(name) || len(encode(offer)) > maxDefinitionBytes:
+	case !validName(name) || len(encode(c)) > maxDefinitionBytes:
 		return message.Errorf(message.Limit, "the name of a shared subscription may have %d bytes, and"+
 			" %d with its topic and selector", maxNameBytes, maxDefinitionBytes)
 	}
@@ -98,8 +99,8 @@ func (g *group) definition() string {
 // hasMembers reports whether a member is connected here, or to a broker that can be reached.
 func (g *group) hasMembers() bool { return len(g.members.all) > 0 || len(g.lenders) > 0 }
 
-// replaceOthers ends the groups that have the JMS name of g, but another topic or selector. One
-// that cannot end now is left to a later member.
+// replaceOthers ends the groups that have the JMS name of g, but another topic or selector. A group
+// that cannot end now is tried again when the next member connects.
 func (g *group) replaceOthers(by *access.Rights) {
 	if !g.jms.IsDurable() {
 		return
@@ -126,7 +127,7 @@ func (t *Table) Unsubscribe(c *conn.Conn, cmd *message.RemoveSubscriptionInfo) {
 	t.unsubscribeBy(t.Runtime.Mono()+leaveWait, c, cmd)
 }
 
-// unsubscribeBy tries again until the deadline, while only remote members are in the way.
+// unsubscribeBy retries an unsubscribe until the deadline, while only remote members prevent it.
 func (t *Table) unsubscribeBy(deadline time.Duration, c *conn.Conn,
 	cmd *message.RemoveSubscriptionInfo) {
 	id := network.JMSSubscriptionOf(cmd.SubscriptionName)
@@ -175,7 +176,7 @@ func (g *group) checkEnd() error {
 		return message.Errorf(message.NotFound, "shared subscription %s is in use; close its consumers"+
 			" on all brokers first", g.jms)
 	case slices.ContainsFunc(g.routes, func(p path) bool { return p.Down }):
-		// That broker may have members. If it has none, it would bring the group back.
+		// The unreachable broker may have members. If it has none, it would bring the group back.
 		return message.Errorf(message.IllegalState, "shared subscription %s is also on a broker that"+
 			" cannot be reached; unsubscribe when the bridges are up", g.jms)
 	}
@@ -189,7 +190,7 @@ func (g *group) endEverywhere(why string) {
 }
 
 // end passes the command on, and removes the group here. The command takes the same links as the
-// offers, so no offer of a later subscription can overtake it.
+// member routes, so the routes of a later subscription cannot overtake it.
 func (g *group) end(c endCommand, why string) {
 	t := g.t
 	if t.endsSeen == nil || len(t.endsSeen) == maxEndsSeen {
@@ -209,7 +210,7 @@ func (g *group) end(c endCommand, why string) {
 }
 
 // onEnd executes a peer's endCommand. It ignores a peer that may not read all of the group's topic,
-// just as a client needs that right to unsubscribe.
+// just as a client needs that permission to unsubscribe.
 func (t *Table) onEnd(l *link, body string) bool {
 	var c endCommand
 	if !l.Forwards || json.Unmarshal([]byte(body), &c) != nil || len(c.ID) > maxNameBytes {
@@ -225,7 +226,8 @@ func (t *Table) onEnd(l *link, body string) bool {
 	return true
 }
 
-// carriesAll reports whether the link's lists and its user's rights leave out no part of a topic.
+// carriesAll reports whether the link's lists and its user's permissions leave out no part of a
+// topic.
 func (l *link) carriesAll(topic message.Destination) bool {
 	all := []string{topic.Name}
 	excludesPart := slices.ContainsFunc(l.Terms.Excluded, func(x message.Destination) bool {

@@ -17,8 +17,8 @@ const (
 	maxLentBytes = 4 << 20
 	// A route pauses when a loan comes back, for twice as long each time.
 	firstPause, longestPause = 20 * time.Millisecond, time.Second
-	// cautionTime is how long after a pause a route keeps to its limit. A loan that has not come
-	// back by then is with a member, which may want many more before it acknowledges any.
+	// cautionTime is how long after a pause lender.limit applies. A loan that has not come back by
+	// then is with a member, which may want many more before it acknowledges any.
 	cautionTime = loanWait + 2*loanSweep
 	// roomPoll is how often a route looks whether its congested link has drained.
 	roomPoll = 10 * time.Millisecond
@@ -37,8 +37,8 @@ type lender struct {
 
 	lent  int
 	bytes int64
-	// limit starts again at 1 after a loan has come back, and grows with each acknowledgement. It
-	// applies until cautiousUntil.
+	// limit is the most unanswered loans until cautiousUntil. It starts again at 1 after a loan has
+	// come back, and grows with each acknowledgement.
 	limit         int
 	cautiousUntil time.Duration
 
@@ -67,10 +67,10 @@ func (g *group) updateLenders() {
 		}
 		x := old[p.lenderKey()]
 		if x == nil || kept[x] {
-			// Members that live for one message each would otherwise draw a whole window each time.
+			// The limit starts at 1, or members that live for one message would each draw a whole window.
 			x = &lender{g: g, path: p, limit: 1, cautiousUntil: g.cautiousUntil}
-			// It has a client's traits, so that it owns message groups, and so that what it has lent is
-			// marked as redelivered after a crash.
+			// The lender has a client's traits, so that it owns message groups, and so that its loans get
+			// the redelivered flag after a crash.
 			x.cursor = q.Attach(x, queue.Traits{})
 			g.noteBorrower(p.link)
 		}

@@ -15,32 +15,32 @@ import (
 	"hopwire/internal/store"
 )
 
-// The side of a link that forwards messages sends the first three commands, and gets the others.
+// The side of a link that forwards messages sends the first three commands, and receives the
+// others.
 const (
-	// kindHello has roleSpoke, or roleOther, which asks for every group. A spoke too hears of every
-	// group of JMS, because its clients may unsubscribe or replace any.
+	// kindHello has roleSpoke, or roleOther, which asks for the routes of every group. Even a spoke
+	// hears of every group of JMS, because its clients may unsubscribe or replace any.
 	kindHello = "share-hello"
-	// kindAsk has the name of a group. It is answered with an offer, even an empty one, and asks for
-	// all later changes until kindForget.
+	// kindAsk has the name of a group. It is answered with kindRoutes, even if there is no route, and
+	// asks for all later changes until kindForget.
 	kindAsk    = "share-ask"
 	kindForget = "share-forget"
-	// kindOffer has an offerCommand, which replaces the last one for its group.
-	kindOffer = "share-offer"
+	// kindRoutes has a routesCommand, which replaces the last one for its group.
+	kindRoutes = "share-offer"
 	// kindEnd has an endCommand.
 	kindEnd = "share-end"
 
 	roleSpoke, roleOther = "spoke", "other"
 )
 
-// Limits of what a peer may send.
 const (
 	maxGroupsPerLink = 10_000
 	maxNameBytes     = 4096
-	// maxOfferBytes fits a ControlCommand whatever its characters. The farthest routes are left out.
-	maxOfferBytes = 40_000
+	// maxCommandBytes fits a ControlCommand whatever its characters. The farthest routes are left out.
+	maxCommandBytes = 40_000
 )
 
-type offerCommand struct {
+type routesCommand struct {
 	Group    string            `json:"group"`
 	Topic    string            `json:"topic,omitempty"`
 	Selector string            `json:"selector,omitempty"`
@@ -50,8 +50,8 @@ type offerCommand struct {
 // link is a channel to a peer that is not a static bridge.
 type link struct {
 	*channels.Link
-	asked   int // the number of groups of which it is an asker
-	offered int // the number of groups for which it has an offer
+	asked  int // the number of groups of which it is an asker
+	groups int // the number of groups for which it has advertised routes
 	// hasSpoken means that the peer has sent a command of this package, and so has accepted the link.
 	hasSpoken bool
 	direct    []message.BrokerID // the other neighbours with which the peer is directly linked
@@ -60,7 +60,6 @@ type link struct {
 	settle  string   // the number of the peer's kindSettle that waits for the store
 }
 
-// findLink returns the oldest link that matches, or nil.
 func (t *Table) findLink(match func(*link) bool) *link {
 	for _, c := range t.Channels.All() {
 		if l := t.links[c]; l != nil && match(l) {
@@ -80,7 +79,7 @@ func (l *link) understands(group string) bool {
 func (t *Table) listenToLinks() {
 	t.Channels.Opened.Add(t.linkOpened)
 	t.Channels.Closed.Add(t.linkClosed)
-	t.Channels.ListChanged.Add(t.reviewOffers)
+	t.Channels.ListChanged.Add(t.reviewRoutes)
 	handle := func(kind string, h func(*link, string) bool) {
 		t.Channels.Handle(kind, func(from *channels.Link, body string) bool {
 			l := t.links[from]
@@ -88,13 +87,13 @@ func (t *Table) listenToLinks() {
 				return true
 			}
 			l.hasSpoken = true
-			return len(body) <= maxOfferBytes && h(l, body)
+			return len(body) <= maxCommandBytes && h(l, body)
 		})
 	}
 	handle(kindHello, t.onHello)
 	handle(kindAsk, t.onAsk)
 	handle(kindForget, t.onForget)
-	handle(kindOffer, t.onOffer)
+	handle(kindRoutes, t.onRoutes)
 	handle(kindEnd, t.onEnd)
 	handle(kindQuery, t.onQuery)
 	handle(kindConsumed, func(l *link, body string) bool { return t.onReply(l, body, true) })
@@ -103,7 +102,7 @@ func (t *Table) listenToLinks() {
 	handle(kindSettled, t.onSettled)
 }
 
-// notePeer tells the first peer when the broker gets a second one.
+// notePeer tells the first peer that this broker is no spoke any more, when a second peer appears.
 func (t *Table) notePeer(id message.BrokerID) {
 	if t.Channels.NoteGroupPeer(id) {
 		t.sendToFeeders(kindHello, roleOther)
@@ -119,7 +118,7 @@ func (t *Table) sendToFeeders(kind, body string) {
 	}
 }
 
-// askAgain makes the peers repeat their offers for the group.
+// askAgain makes the peers send their member routes for the group again.
 func (g *group) askAgain() { g.t.sendToFeeders(kindAsk, g.name) }
 
 func (t *Table) linkOpened(c *channels.Link) {
@@ -140,14 +139,14 @@ func (t *Table) linkOpened(c *channels.Link) {
 	} else {
 		c.Send(kindHello, roleSpoke)
 	}
-	// Only an answer shows that a group has ended while the link was down.
-	fromPeer := func(o *offer) bool { return o.PeerName == c.PeerName }
+	// Only the answer to kindAsk shows that a group has ended while the link was down.
+	fromPeer := func(mr *memberRoutes) bool { return mr.PeerName == c.PeerName }
 	for _, g := range t.groups {
 		if g.sub == nil || !l.understands(g.name) {
 			continue
 		}
 		g.askReturningPeer(l)
-		if g.needsAsking() || slices.ContainsFunc(g.offers, fromPeer) {
+		if g.needsAsking() || slices.ContainsFunc(g.advertised, fromPeer) {
 			c.Send(kindAsk, g.name)
 		}
 	}
@@ -168,12 +167,12 @@ func (t *Table) linkClosed(c *channels.Link) {
 	lists.Remove(&t.greeted, l)
 	lists.Remove(&t.askAll, l)
 	for _, g := range slices.Clone(t.groups) {
-		delete(g.offered, l)
+		delete(g.sentRoutes, l)
 		lists.Remove(&g.askers, l)
 		g.abandonLoans(l)
-		for _, o := range g.offers {
-			if o.link == l {
-				o.link = nil
+		for _, mr := range g.advertised {
+			if mr.link == l {
+				mr.link = nil
 				g.updateSoon()
 			}
 		}
@@ -197,7 +196,7 @@ func (t *Table) onHello(l *link, role string) bool {
 	} else {
 		delete(t.spokes, l.Peer)
 	}
-	// A spoke that gets a second peer greets again.
+	// A spoke that gets a second peer sends kindHello again.
 	isNew := !slices.Contains(t.greeted, l)
 	if isNew {
 		t.greeted = append(t.greeted, l)
@@ -209,7 +208,7 @@ func (t *Table) onHello(l *link, role string) bool {
 	for _, g := range t.groups {
 		switch {
 		case wantsAll:
-			g.sendOffer(l, new(g.outlook()), false)
+			g.sendRoutes(l, new(g.outlook()), false)
 		case isNew && g.jms != "":
 			g.answer(l)
 		}
@@ -235,32 +234,32 @@ func (t *Table) onAsk(l *link, name string) bool {
 	return true
 }
 
-// answer sends the group's offer on a link, even if it is empty or unchanged.
+// answer sends the group's member routes on a link, even if they are empty or unchanged.
 func (g *group) answer(l *link) {
 	if len(g.routes) <= manyRoutes {
-		g.sendOffer(l, new(g.outlook()), true)
+		g.sendRoutes(l, new(g.outlook()), true)
 		return
 	}
-	// A hub answers its spokes together. No offer has this text, so the next update sends one.
-	g.offered[l] = "?"
+	// A hub answers its spokes together. No command has this text, so the next update sends one.
+	g.sentRoutes[l] = "?"
 	g.updateSoon()
 }
 
-// manyRoutes is the number of routes above which a question waits for the group's next update.
+// manyRoutes is the number of routes above which a kindAsk waits for the group's next update.
 const manyRoutes = 16
 
 func (t *Table) onForget(l *link, name string) bool {
 	if g := t.byName[name]; g != nil && slices.Contains(g.askers, l) {
 		l.asked--
 		lists.Remove(&g.askers, l)
-		delete(g.offered, l)
+		delete(g.sentRoutes, l)
 		g.dropIfUnused()
 	}
 	return true
 }
 
-// sendChangedOffers informs the peers that hear of the group.
-func (g *group) sendChangedOffers() {
+// sendChangedRoutes sends the member routes, where they have changed, to the peers that want them.
+func (g *group) sendChangedRoutes() {
 	audience := g.t.greeted
 	if g.jms == "" {
 		audience = slices.Concat(g.t.askAll, g.askers)
@@ -270,7 +269,7 @@ func (g *group) sendChangedOffers() {
 	}
 	o := g.outlook()
 	for _, l := range audience {
-		g.sendOffer(l, &o, false)
+		g.sendRoutes(l, &o, false)
 	}
 }
 
@@ -284,35 +283,35 @@ func (g *group) isVisibleOn(l *link) bool {
 		l.Rights.Has(access.Read, dest.ConsumerAdvisory(g.topic()))
 }
 
-// sendOffer sends an offer if it has changed, or always.
-func (g *group) sendOffer(l *link, o *outlook, always bool) {
+// sendRoutes sends the member routes on a link if they have changed, or if always is set.
+func (g *group) sendRoutes(l *link, o *outlook, always bool) {
 	if !l.understands(g.name) {
 		return
 	}
-	last, text := g.offered[l], g.offerFor(l, o, always)
+	last, text := g.sentRoutes[l], g.commandFor(l, o, always)
 	changed := text != last
 	if text == "" {
-		delete(g.offered, l)
-		text = string(encode(offerCommand{Group: g.name}))
+		delete(g.sentRoutes, l)
+		text = string(encode(routesCommand{Group: g.name}))
 	} else {
-		g.offered[l] = text
+		g.sentRoutes[l] = text
 	}
 	if always || changed {
-		l.Send(kindOffer, text)
+		l.Send(kindRoutes, text)
 	}
 }
 
-// offerFor returns the text of the offer on a link, or "" if that has no route.
-func (g *group) offerFor(l *link, o *outlook, isAsked bool) string {
+// commandFor returns the encoded routesCommand for a link, or "" if it would have no route.
+func (g *group) commandFor(l *link, o *outlook, isAsked bool) string {
 	if !g.isVisibleOn(l) {
 		return ""
 	}
-	c := offerCommand{Group: g.name, Topic: g.topic().Name, Selector: g.sub.Dest.Record.Selector}
+	c := routesCommand{Group: g.name, Topic: g.topic().Name, Selector: g.sub.Dest.Record.Selector}
 	size := len(encode(c)) + len(`,"routes":[]`)
 	for _, r := range g.withoutDetours(l, o.routesFor(l.Peer, g.t.spokes[l.Peer]), isAsked) {
 		text := encode(r)
 		size += len(text) + 1
-		if size > maxOfferBytes {
+		if size > maxCommandBytes {
 			break
 		}
 		c.Routes = append(c.Routes, text)
@@ -323,17 +322,17 @@ func (g *group) offerFor(l *link, o *outlook, isAsked bool) string {
 	return string(encode(c))
 }
 
-// withoutDetours leaves out the routes whose next broker offers them to a link's peer directly.
+// withoutDetours leaves out the routes whose next broker advertises them to a link's peer directly.
 func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
 	isDetour := func(r route) bool {
 		return len(r.Path) > 1 && slices.Contains(l.direct, r.Path[len(r.Path)-2])
 	}
 	needed := slices.DeleteFunc(slices.Clone(routes), isDetour)
-	mayHaveOffer := isAsked || g.offered[l] != ""
-	if len(needed) > 0 || !mayHaveOffer {
+	mayHaveRoutes := isAsked || g.sentRoutes[l] != ""
+	if len(needed) > 0 || !mayHaveRoutes {
 		return needed
 	}
-	// An empty offer could arrive before the direct one, and the peer would then delete the group's
+	// An empty list could arrive before the direct routes, and the peer would then delete the group's
 	// messages (invariant 5). Routes without windows prevent that, and seldom change.
 	for i := range routes {
 		routes[i].dropWindow()
@@ -341,9 +340,10 @@ func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
 	return routes
 }
 
-// reviewOffers is called when a neighbour's direct links may have changed. The offers go out at
-// once, so that they precede a notice which that neighbour repeats around a lost link.
-func (t *Table) reviewOffers(message.BrokerID) {
+// reviewRoutes is called when a neighbour's direct links may have changed. The member routes go out
+// at once, so that they precede a roaming broadcast which that neighbour repeats around a lost
+// link.
+func (t *Table) reviewRoutes(message.BrokerID) {
 	if !t.Runtime.Roaming { // a new member does not wait for a stalled link, so it needs the detours
 		return
 	}
@@ -358,14 +358,14 @@ func (t *Table) reviewOffers(message.BrokerID) {
 		}
 		for _, g := range t.groups {
 			if len(g.routes) > 0 {
-				g.sendOffer(l, new(g.outlook()), false)
+				g.sendRoutes(l, new(g.outlook()), false)
 			}
 		}
 	}
 }
 
 type encodable interface {
-	offerCommand | endCommand | keysCommand | route | record | consumedRecord
+	routesCommand | endCommand | keysCommand | route | record | consumedRecord
 }
 
 func encode[T encodable](v T) []byte {
@@ -373,8 +373,8 @@ func encode[T encodable](v T) []byte {
 	return text
 }
 
-func (t *Table) onOffer(l *link, body string) bool {
-	var c offerCommand
+func (t *Table) onRoutes(l *link, body string) bool {
+	var c routesCommand
 	if !l.Forwards || json.Unmarshal([]byte(body), &c) != nil || !validName(c.Group) {
 		return false
 	}
@@ -388,7 +388,7 @@ func (t *Table) onOffer(l *link, body string) bool {
 		if len(routes) == 0 {
 			return true
 		}
-		if l.offered >= maxGroupsPerLink {
+		if l.groups >= maxGroupsPerLink {
 			return false
 		}
 		if !g.createFor(&c) {
@@ -400,13 +400,13 @@ func (t *Table) onOffer(l *link, body string) bool {
 	if g.topic() != topicNamed(c.Topic) || g.sub.Dest.Record.Selector != c.Selector {
 		routes = nil
 	}
-	g.setOffer(l, routes)
+	g.setRoutes(l, routes)
 	g.changed()
 	return true
 }
 
-// admitAll returns the routes of an offer that the link may carry.
-func (l *link) admitAll(c *offerCommand, here message.BrokerID) (routes []route, valid bool) {
+// admitAll returns the routes in a command that the link may carry.
+func (l *link) admitAll(c *routesCommand, here message.BrokerID) (routes []route, valid bool) {
 	if len(c.Routes) == 0 {
 		return nil, true
 	}
@@ -420,11 +420,11 @@ func (l *link) admitAll(c *offerCommand, here message.BrokerID) (routes []route,
 		return nil, false
 	}
 	for _, text := range c.Routes {
-		var offered route
-		if json.Unmarshal(text, &offered) != nil || !offered.valid(l.Peer) {
+		var sent route
+		if json.Unmarshal(text, &sent) != nil || !sent.valid(l.Peer) {
 			return nil, false
 		}
-		if r, ok := l.admit(offered, topic, here); ok && l.Lender.Follows(topic) {
+		if r, ok := l.admit(sent, topic, here); ok && l.Lender.Follows(topic) {
 			routes = append(routes, r)
 		}
 	}
@@ -433,7 +433,7 @@ func (l *link) admitAll(c *offerCommand, here message.BrokerID) (routes []route,
 
 // createFor creates the subscription for members elsewhere. It fails if only a later release can
 // parse the selector. The messages then take the network durable subscription to that broker.
-func (g *group) createFor(c *offerCommand) bool {
+func (g *group) createFor(c *routesCommand) bool {
 	sel, err := selector.Parse(c.Selector)
 	if err != nil {
 		return false

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-func TestTheStoredFormOfAnOfferStays(t *testing.T) {
+func TestTheStoredFormOfMemberRoutesStays(t *testing.T) {
 	const sample = `{"version":1,"peer":"b","peerName":"shop","connector":"NC","dialled":true,` +
 		`"routes":[{"path":["c","b"],"topics":["jobs.*"],"excluded":["jobs.x"],"hops":1,` +
 		`"limited":true}]}`
@@ -27,9 +27,9 @@ func TestTheStoredFormOfAnOfferStays(t *testing.T) {
 	}
 }
 
-func TestAnInvalidOfferIsRefusedBeforeItHasAnEffect(t *testing.T) {
+func TestInvalidRoutesAreRefusedBeforeTheyHaveAnEffect(t *testing.T) {
 	l := &link{Link: &channels.Link{Channel: &network.Channel{Peer: "b", Forwards: true}}}
-	offerOf := func(topic, route string) string {
+	routesOf := func(topic, route string) string {
 		return `{"group":"$share/g/t","topic":"` + topic + `","routes":[` + route + `]}`
 	}
 	table := &Table{Deps: Deps{Runtime: &core.Runtime{ID: "a"}}}
@@ -40,12 +40,13 @@ func TestAnInvalidOfferIsRefusedBeforeItHasAnEffect(t *testing.T) {
 	const good = `{"path":["b"],"topics":["t"],"hops":1}`
 	for _, body := range []string{"", "[]", `{"group":"g"}`,
 		`{"group":"$share/` + strings.Repeat("g", maxNameBytes) + `"}`,
-		offerOf("", good), offerOf("t,u", good), offerOf("ActiveMQ.Advisory.Queue", good),
-		offerOf("t", `null`), offerOf("t", `{"path":["c"]}`), offerOf("t", `{"path":["b"],"hops":65}`),
-		offerOf("t", `{"path":["b"],"window":-1}`), withSelector("$share/g/t"), withSelector(unselective),
-		offerOf("t", `{"path":[`+strings.Repeat(`"c",`, maxHops)+`"b"]}`),
+		routesOf("", good), routesOf("t,u", good), routesOf("ActiveMQ.Advisory.Queue", good),
+		routesOf("t", `null`), routesOf("t", `{"path":["c"]}`),
+		routesOf("t", `{"path":["b"],"hops":65}`), routesOf("t", `{"path":["b"],"window":-1}`),
+		withSelector("$share/g/t"), withSelector(unselective),
+		routesOf("t", `{"path":[`+strings.Repeat(`"c",`, maxHops)+`"b"]}`),
 	} {
-		if table.onOffer(l, body) {
+		if table.onRoutes(l, body) {
 			t.Errorf("%.80s is accepted", body)
 		}
 	}
@@ -92,7 +93,7 @@ func TestAQueryFitsWhateverTheNameOfItsGroupAndThePathOfItsMessage(t *testing.T)
 		keys: make([]loanKey, keysPerCommand)}}
 	l.sendBatches()
 	_, body, _ := network.ParseLevel4(out.texts[0])
-	if _, _, valid := parseKeys(body); !valid || len(body) > maxOfferBytes {
+	if _, _, valid := parseKeys(body); !valid || len(body) > maxCommandBytes {
 		t.Errorf("the command has %d bytes, valid: %t", len(body), valid)
 	}
 }

@@ -22,7 +22,7 @@ const (
 	kindReturned = "share-returned"
 )
 
-// keysPerCommand keeps a keysCommand with the longest name below maxOfferBytes.
+// keysPerCommand keeps a keysCommand with the longest name below maxCommandBytes.
 const keysPerCommand = 512
 
 // loanKey identifies a message in a group, on every broker.
@@ -30,7 +30,8 @@ type loanKey message.DedupKey
 
 const keyBytes = len(loanKey{})
 
-// keyOfLoan covers the topic too, because a wildcard can match two topics of one composite send.
+// keyOfLoan returns a message's key. It includes the topic, because a wildcard can match two topics
+// of one composite send.
 func (g *group) keyOfLoan(m *message.Message) loanKey {
 	return loanKey(message.DedupKeyAfter(m, topicNamed(g.name+" "+m.Destination.Name), 0))
 }
@@ -72,7 +73,6 @@ type batch struct {
 // answersQueries reports whether the peer knows the commands about loans in doubt.
 func (l *link) answersQueries() bool { return l.Level >= network.LoanQueryLevel }
 
-// sendKey queues a command about one loan.
 func (t *Table) sendKey(l *link, kind, group string, via []message.BrokerID, key loanKey) {
 	if len(l.batches) == 0 {
 		t.Runtime.Soon(l.sendBatches)
@@ -95,7 +95,7 @@ func (l *link) sendBatches() {
 	for _, b := range l.batches {
 		c := keysCommand{Group: b.group, Via: b.via, Keys: joinKeys(b.keys)}
 		text := encode(c)
-		for len(text) > maxOfferBytes { // a client can send a message with any path
+		for len(text) > maxCommandBytes { // a client can send a message with any path
 			c.Via = c.Via[(len(c.Via)+1)/2:]
 			text = encode(c)
 		}
@@ -113,7 +113,6 @@ func parseKeys(body string) (c keysCommand, keys []loanKey, valid bool) {
 	return c, keys, valid && len(keys) <= keysPerCommand
 }
 
-// reply answers a peer's query about one loan.
 func (t *Table) reply(asker *link, group string, key loanKey, consumed bool) {
 	kind := kindReturned
 	if consumed {
@@ -142,11 +141,11 @@ func (t *Table) onQuery(l *link, body string) bool {
 	return true
 }
 
-// answerQueriesOnly is for a broker without advisorySupport, whose peers may ask about loans from
-// the time before that was set.
+// answerQueriesOnly sets up a broker without advisorySupport. It shares no group, but its peers may
+// ask about loans from the time before that was set.
 func (t *Table) answerQueriesOnly() {
 	t.Channels.Handle(kindQuery, func(from *channels.Link, body string) bool {
-		return len(body) <= maxOfferBytes && t.onQuery(&link{Link: from}, body)
+		return len(body) <= maxCommandBytes && t.onQuery(&link{Link: from}, body)
 	})
 }
 
@@ -157,14 +156,13 @@ func (g *group) answerLater(asker *link, key loanKey, via []message.BrokerID) bo
 	switch {
 	case b == nil:
 		return g.passQueryOn(asker, key, via)
-	case b.from != asker.Peer: // the message took another way, on which it is asked for too
+	case b.from != asker.Peer: // the message took another path, on which it is asked for too
 		return false
 	}
 	b.asker = asker
 	return true
 }
 
-// onReply handles kindConsumed and kindReturned.
 func (t *Table) onReply(l *link, body string, consumed bool) bool {
 	c, keys, valid := parseKeys(body)
 	if !l.Forwards || !valid {

@@ -17,13 +17,14 @@ import (
 
 const (
 	recordPrefix = "share/"
-	// borrowerPrefix is separate, because earlier releases take each record of a group for an offer.
+	// borrowerPrefix is separate, because earlier releases read each record of a group as member
+	// routes.
 	borrowerPrefix = "share-borrower/"
 	recordVersion  = 1
 )
 
-// record is the stored form of an offer or of a borrower. That of dest.Durable.Remote has only the
-// version.
+// record is the stored form of memberRoutes or of a borrower. The record for dest.Durable.Remote
+// has only the version.
 type record struct {
 	Version  int              `json:"version"`
 	Peer     message.BrokerID `json:"peer,omitempty"`
@@ -36,9 +37,9 @@ type record struct {
 	InDoubtTimeout time.Duration `json:"inDoubtTimeout,omitempty"`
 }
 
-// offer is what a peer last offered for a group, as the link's terms admit it. It outlives the
-// link, so that the group keeps its messages during an outage.
-type offer struct {
+// memberRoutes are the routes that a peer last advertised for a group, narrowed to what the link
+// may carry. They outlive the link, so that the group keeps its messages during an outage.
+type memberRoutes struct {
 	record
 	link   *link // nil while it is down
 	stored []byte
@@ -46,8 +47,8 @@ type offer struct {
 
 func (g *group) key() string { return recordPrefix + strconv.FormatUint(uint64(g.sub.Dest.ID), 10) }
 
-func (g *group) keyOf(o *offer) string {
-	return fmt.Sprintf("%s/%s %s %t", g.key(), o.Peer, o.Connector, o.Dialled)
+func (g *group) keyOf(mr *memberRoutes) string {
+	return fmt.Sprintf("%s/%s %s %t", g.key(), mr.Peer, mr.Connector, mr.Dialled)
 }
 
 func (g *group) keyOfBorrower(p *borrower) string {
@@ -67,37 +68,37 @@ func (g *group) eraseBorrower(p *borrower) {
 	}
 }
 
-// setOffer replaces the offer of a link.
-func (g *group) setOffer(l *link, routes []route) {
-	now := &offer{link: l, record: record{Version: recordVersion, Peer: l.Peer, PeerName: l.PeerName,
-		Connector: l.Terms.Connector, Dialled: l.Dialled, Routes: routes}}
-	sameConnector := func(o *offer) bool {
-		return o.Connector == now.Connector && o.Dialled == now.Dialled
+// setRoutes replaces the member routes of a link.
+func (g *group) setRoutes(l *link, routes []route) {
+	now := &memberRoutes{link: l, record: record{Version: recordVersion, Peer: l.Peer,
+		PeerName: l.PeerName, Connector: l.Terms.Connector, Dialled: l.Dialled, Routes: routes}}
+	sameConnector := func(mr *memberRoutes) bool {
+		return mr.Connector == now.Connector && mr.Dialled == now.Dialled
 	}
-	same := func(o *offer) bool { return o.Peer == now.Peer && sameConnector(o) }
-	g.dropOffers(func(o *offer) bool {
-		if same(o) {
+	same := func(mr *memberRoutes) bool { return mr.Peer == now.Peer && sameConnector(mr) }
+	g.dropRoutes(func(mr *memberRoutes) bool {
+		if same(mr) {
 			return routes == nil
 		}
-		// The peer has a new id, or the connector a new name.
-		return o.link == nil && o.PeerName == now.PeerName && (routes != nil || sameConnector(o))
+		// These routes are outdated, because the peer has a new id or the connector a new name.
+		return mr.link == nil && mr.PeerName == now.PeerName && (routes != nil || sameConnector(mr))
 	})
 	if routes == nil {
 		return
 	}
-	i := slices.IndexFunc(g.offers, same)
+	i := slices.IndexFunc(g.advertised, same)
 	if i < 0 {
-		i = len(g.offers)
-		g.offers = append(g.offers, &offer{})
+		i = len(g.advertised)
+		g.advertised = append(g.advertised, &memberRoutes{})
 	}
-	if g.offers[i].link != l {
-		l.offered++
+	if g.advertised[i].link != l {
+		l.groups++
 	}
 	now.stored = now.withoutWindows()
-	if g.t.Runtime.Persistent && !bytes.Equal(now.stored, g.offers[i].stored) {
+	if g.t.Runtime.Persistent && !bytes.Equal(now.stored, g.advertised[i].stored) {
 		g.t.Journal.PutRecord(g.keyOf(now), now.stored, nil)
 	}
-	g.offers[i] = now
+	g.advertised[i] = now
 }
 
 func (r record) withoutWindows() []byte {
@@ -108,16 +109,15 @@ func (r record) withoutWindows() []byte {
 	return encode(r)
 }
 
-func (g *group) erase(o *offer) {
-	if o.link != nil {
-		o.link.offered--
+func (g *group) erase(mr *memberRoutes) {
+	if mr.link != nil {
+		mr.link.groups--
 	}
 	if g.t.Runtime.Persistent {
-		g.t.Journal.DeleteRecord(g.keyOf(o))
+		g.t.Journal.DeleteRecord(g.keyOf(mr))
 	}
 }
 
-// setRemote sets and stores dest.Durable.Remote.
 func (g *group) setRemote(remote bool) {
 	switch {
 	case g.sub.Remote == remote || !g.t.Runtime.Persistent:
@@ -129,9 +129,9 @@ func (g *group) setRemote(remote bool) {
 	g.sub.Remote = remote
 }
 
-// Restore finds the groups among the durable subscriptions, and their offers among a store's
-// records. It removes the groups that have neither a session nor an offer, so the sessions must be
-// restored first.
+// Restore finds the groups among the durable subscriptions, and their member routes among a store's
+// records. It removes the groups that have neither a session nor member routes, so the sessions
+// must be restored first.
 func (t *Table) Restore(records []store.Record) {
 	t.restoreConsumed(records)
 	byID := map[string]*group{}
@@ -158,9 +158,9 @@ func (t *Table) Restore(records []store.Record) {
 }
 
 func (g *group) restore(r store.Record) bool {
-	o := &offer{stored: r.Value}
-	if json.Unmarshal(r.Value, &o.record) != nil || o.Version != recordVersion ||
-		slices.ContainsFunc(o.Routes, func(r route) bool { return !r.valid(o.Peer) }) {
+	mr := &memberRoutes{stored: r.Value}
+	if json.Unmarshal(r.Value, &mr.record) != nil || mr.Version != recordVersion ||
+		slices.ContainsFunc(mr.Routes, func(r route) bool { return !r.valid(mr.Peer) }) {
 		g.t.Runtime.Emit(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable,
 			Dest: g.topic(), Text: "a record of shared subscription " + g.name + " cannot be read, so" +
 				" members on other brokers are unknown until their links are up"})
@@ -170,15 +170,15 @@ func (g *group) restore(r store.Record) bool {
 	case r.Key == g.key():
 		g.sub.Remote = true
 	case strings.HasPrefix(r.Key, borrowerPrefix):
-		p := g.addBorrower(o.Peer, o.PeerName)
-		p.timeout = o.InDoubtTimeout
+		p := g.addBorrower(mr.Peer, mr.PeerName)
+		p.timeout = mr.InDoubtTimeout
 		p.restored = true
 		p.absence.Timeout = p.timeout
 		p.absence.Restart(g.t.Runtime.Mono())
 		g.awaitPeer(p)
 	default:
-		g.offers = append(g.offers, o)
-		g.t.notePeer(o.Peer)
+		g.advertised = append(g.advertised, mr)
+		g.t.notePeer(mr.Peer)
 	}
 	return true
 }

@@ -12,7 +12,6 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// Limits of a route.
 const (
 	maxHops     = 64
 	maxWindow   = 1000 // the default prefetchSize of a network connector
@@ -21,15 +20,16 @@ const (
 
 // route leads to members of a group.
 type route struct {
-	// Path begins with the members' broker and ends with the peer that offers the route. In a sum of
-	// routes, all brokers but the last are "".
+	// Path begins with the members' broker and ends with the peer that advertises the route. In a sum
+	// of routes, which a hub sends to a spoke, all brokers but the last are "".
 	Path []message.BrokerID `json:"path"`
 	// Topics and Excluded are the names and patterns that the route carries, and their exceptions.
 	Topics   []string `json:"topics"`
 	Excluded []string `json:"excluded,omitempty"`
 	// Hops is how many hops a message may have made when it takes the route.
 	Hops int `json:"hops"`
-	// Limited means that a connector on the route has a TTL. Connectors without one end such a route.
+	// Limited means that a connector on the route has a TTL. Such a route is not continued over a
+	// connector without a TTL.
 	Limited bool `json:"limited,omitempty"`
 	// Members is the number of connected members, and Window the sum of their prefetch sizes.
 	Members int `json:"members,omitempty"`
@@ -77,8 +77,8 @@ func (r *route) carries(topic message.Destination) bool {
 	return access.AnyMatches(r.Topics, topic) && !access.AnyMatches(r.Excluded, topic)
 }
 
-// takes reports whether a message on the broker here may take the route. Going back to a neighbour
-// costs no hop.
+// takes reports whether a message may take the route from the broker here. Going back to a
+// neighbour costs no hop.
 func (r *route) takes(m *message.Message, here message.BrokerID) bool {
 	inReach := message.Hops(m.BrokerPath, here) <= r.Hops
 	goesBack := len(r.Path) == 1 && message.Visited(m.BrokerPath, r.origin())
@@ -89,7 +89,7 @@ func topicNamed(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-// admit narrows a route that the peer offers to what the link may carry, and reports whether
+// admit narrows a route that the peer advertises to what the link may carry, and reports whether
 // anything is left.
 func (l *link) admit(r route, topic message.Destination, here message.BrokerID) (route, bool) {
 	t := &l.Terms
@@ -151,17 +151,18 @@ func intersect(a, b policy.List) (both policy.List) {
 // A route that carries other topics is no alternative, so it is kept too.
 //
 // It also keeps the shorter routes of a worse rank. While a fault is still becoming known, the best
-// routes of all of a broker's neighbours can lead through that broker. It would then have no offer,
-// and delete the group's messages. No fault changes the shortest routes, so those prevent that.
+// routes of all of a broker's neighbours can lead through that broker. It would then be sent no
+// route, and delete the group's messages. No fault changes the shortest routes, so those prevent
+// that.
 func (g *group) chooseRoutes() {
 	var all []path
-	for _, o := range g.offers {
-		for _, r := range o.Routes {
-			if o.link == nil {
+	for _, mr := range g.advertised {
+		for _, r := range mr.Routes {
+			if mr.link == nil {
 				r.dropWindow()
 				r.Down = g.jms.IsDurable()
 			}
-			all = append(all, path{r, o.link})
+			all = append(all, path{r, mr.link})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b path) int {
@@ -215,7 +216,8 @@ func (g *group) ownRoutes() (own []route) {
 	return own
 }
 
-// outlook is what a group has to offer. Computing it once keeps a hub's work for each spoke small.
+// outlook has the routes that a group can advertise. Computing it once saves a hub work for each
+// spoke.
 type outlook struct {
 	own    []route
 	onward []route // best first, with this broker in their paths
@@ -247,7 +249,8 @@ func (g *group) outlook() (o outlook) {
 		}
 		r, via := p.route, p.Path[len(p.Path)-1]
 		if r.origin() == "" {
-			// This broker got the sum as a spoke. It may lead back, so it only says that the group exists.
+			// This broker got the sum as a spoke. The sum may lead back, so it only says that the group
+			// exists.
 			r.dropWindow()
 		}
 		r.Path = append(slices.Clip(r.Path), here)
@@ -272,7 +275,7 @@ func (g *group) outlook() (o outlook) {
 	return o
 }
 
-// routesFor returns the routes to offer to a peer, without those that lead through it.
+// routesFor returns the routes to advertise to a peer, without those that lead through it.
 func (o *outlook) routesFor(peer message.BrokerID, spoke bool) []route {
 	all := slices.Clone(o.own)
 	if !spoke {

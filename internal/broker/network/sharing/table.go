@@ -81,20 +81,18 @@ func New(d Deps, advisorySupport bool) *Table {
 	return t
 }
 
-// group returns the state for a name, and creates it if necessary.
 func (t *Table) group(name string) *group {
 	g := t.byName[name]
 	if g == nil {
 		t.created++
 		g = &group{t: t, name: name, jms: network.JMSSubscriptionOf(name), number: t.created,
-			offered: map[*link]string{}}
+			sentRoutes: map[*link]string{}}
 		t.byName[name] = g
 		t.groups = append(t.groups, g)
 	}
 	return g
 }
 
-// groupOf returns the group that a durable subscription belongs to, or nil.
 func (t *Table) groupOf(s *dest.Durable) *group {
 	if g := t.byName[s.Key.Name]; g != nil && g.sub == s {
 		return g
@@ -122,13 +120,13 @@ func (t *Table) memberConnected(c *consumer.Consumer) {
 func (t *Table) memberAdopted(sub *sessions.Subscription) {
 	g := t.group(sub.Durable)
 	if g.sub == nil {
-		g.createFor(&offerCommand{Topic: sub.Topic}) // only a selector can make it fail
+		g.createFor(&routesCommand{Topic: sub.Topic}) // only a selector can make it fail
 	}
 	g.setRemote(false)
 	g.changed()
 }
 
-// memberCredited widens the window of an AMQP member. Its credit does not depend on
+// memberCredited widens the window of an AMQP member. The member's credit does not depend on
 // acknowledgements, so it may hold many more messages than it asks for at a time.
 func (t *Table) memberCredited(c *consumer.Consumer) {
 	g := t.groupOf(c.Durable())
@@ -153,7 +151,7 @@ func (t *Table) subscriptionRemoved(s *dest.Durable) {
 	if g := t.groupOf(s); g != nil {
 		g.release()
 		t.Runtime.Soon(func() { // the caller may be iterating over the subscriptions
-			g.sendChangedOffers()
+			g.sendChangedRoutes()
 			g.askAgain()
 			g.dropIfUnused()
 		})
@@ -161,13 +159,13 @@ func (t *Table) subscriptionRemoved(s *dest.Durable) {
 	if s.Metadata.Peer == "" {
 		return
 	}
-	// A peer for which nothing is kept any more is not expected back with its members.
+	// The peer's network durable subscription is gone, so the peer's members are not expected back.
 	for _, g := range nameindex.Overlapping(&t.byTopic, s.Dest.Name.Split()...) {
 		if !policy.Overlap(g.topic(), s.Dest.Name) {
 			continue
 		}
-		dropped := g.dropOffers(func(o *offer) bool {
-			return o.link == nil && o.PeerName == s.Metadata.PeerName
+		dropped := g.dropRoutes(func(mr *memberRoutes) bool {
+			return mr.link == nil && mr.PeerName == s.Metadata.PeerName
 		})
 		if dropped {
 			g.updateSoon()
@@ -183,19 +181,19 @@ type group struct {
 	number uint64
 	sub    *dest.Durable
 
-	members members
-	offers  []*offer // oldest first
-	routes  []path   // the best of the offers, best first
-	shorter []route  // see chooseRoutes
-	lenders []*lender
-	loans   borrowed
-	doubts  doubts
+	members    members
+	advertised []*memberRoutes // oldest first
+	routes     []path          // the best of the advertised ones, best first
+	shorter    []route         // see chooseRoutes
+	lenders    []*lender
+	loans      borrowed
+	doubts     doubts
 	// cautiousUntil is the latest lender.cautiousUntil. A new lender inherits it.
 	cautiousUntil time.Duration
 
-	askers  []*link          // the links that have asked for this group by name
-	offered map[*link]string // the last offer on each link, unless that was empty
-	pending bool             // an update is scheduled
+	askers     []*link          // the links that have asked for this group by name
+	sentRoutes map[*link]string // the last routesCommand on each link, unless that was empty
+	pending    bool             // an update is scheduled
 }
 
 // Number implements lists.Numbered.
@@ -232,7 +230,7 @@ func (g *group) adopt(s *dest.Durable) {
 	}
 }
 
-// needsAsking reports whether peers offer the group only on request, because this is a spoke.
+// needsAsking reports whether this is a spoke, which gets the group's routes only on request.
 func (g *group) needsAsking() bool { return g.jms == "" && !g.t.Channels.NeedsAllGroups() }
 
 // isHere reports whether the group has a member on this broker, connected or not. For a durable
@@ -245,12 +243,12 @@ func (g *group) isHere() bool {
 }
 
 // hasEnded reports whether the group has no member on any broker that this one knows of.
-func (g *group) hasEnded() bool { return len(g.offers) == 0 && !g.isHere() }
+func (g *group) hasEnded() bool { return len(g.advertised) == 0 && !g.isHere() }
 
 // changed updates the group at once if it begins or ends, and otherwise soon.
 func (g *group) changed() {
-	alone := len(g.t.links) == 0 && len(g.offers) == 0
-	begins := len(g.routes) == 0 && len(g.offered) == 0
+	alone := len(g.t.links) == 0 && len(g.advertised) == 0
+	begins := len(g.routes) == 0 && len(g.sentRoutes) == 0
 	switch {
 	case alone && g.isHere(): // there is nobody to lend to or to inform
 	case begins || g.hasEnded():
@@ -277,7 +275,7 @@ func (g *group) updateSoon() {
 	})
 }
 
-// update applies the offers and the members to the lenders and to this broker's own offers.
+// update applies the member routes and the local members to the lenders, and informs the peers.
 func (g *group) update() {
 	if g.sub == nil || g.t.Runtime.Stopping() {
 		return
@@ -291,7 +289,7 @@ func (g *group) update() {
 		g.updateLenders()
 		g.returnUnwanted()
 	}
-	g.sendChangedOffers()
+	g.sendChangedRoutes()
 	g.dropIfUnused()
 }
 
@@ -302,7 +300,7 @@ func (g *group) release() {
 	}
 	g.returnAll()
 	g.dropDoubts()
-	g.dropOffers(func(*offer) bool { return true })
+	g.dropRoutes(func(*memberRoutes) bool { return true })
 	g.chooseRoutes()
 	g.updateLenders()
 	if g.sub.Remote && g.t.Runtime.Persistent { // the flag stays, so that the end is not advertised
@@ -347,7 +345,7 @@ func (x *members) add(c *consumer.Consumer, topic message.Destination) {
 }
 
 // widen raises a member's window to at least n, and reports whether that changes it. It adds a
-// quarter, so that a member that holds more and more causes few offers.
+// quarter, so that a growing window is seldom advertised.
 func (x *members) widen(c *consumer.Consumer, n int) bool {
 	m, ok := x.all[c]
 	if !ok || min(n, maxWindow) <= m.window {
@@ -372,15 +370,15 @@ func (x *members) remove(c *consumer.Consumer) {
 	}
 }
 
-// dropOffers removes the offers that match, and reports whether there were any.
-func (g *group) dropOffers(match func(*offer) bool) bool {
-	before := len(g.offers)
-	g.offers = slices.DeleteFunc(g.offers, func(o *offer) bool {
-		if !match(o) {
+// dropRoutes removes the member routes that match, and reports whether there were any.
+func (g *group) dropRoutes(match func(*memberRoutes) bool) bool {
+	before := len(g.advertised)
+	g.advertised = slices.DeleteFunc(g.advertised, func(mr *memberRoutes) bool {
+		if !match(mr) {
 			return false
 		}
-		g.erase(o)
+		g.erase(mr)
 		return true
 	})
-	return len(g.offers) < before
+	return len(g.advertised) < before
 }
