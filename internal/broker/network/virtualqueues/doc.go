@@ -1,6 +1,11 @@
 // Package virtualqueues keeps the queues of virtual topics on all brokers of a network. Its Table
-// owns their states and the records of those. After Start, it listens to destinations, consumers
-// and channels.
+// owns the states of those queues, and stores them. After Start, it listens to destinations,
+// consumers and channels.
+//
+// Terms:
+//
+//	state  whether a queue exists or is deleted, and the time of that change
+//	use    a consumer that opens or closes, which makes its queue's state later
 //
 // A virtual topic feeds only the queues that exist on the publisher's broker. With roamingClients,
 // such a queue therefore exists on every broker, whether it has a consumer or not, and deleting it

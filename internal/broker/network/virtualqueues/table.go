@@ -31,16 +31,17 @@ const (
 
 	// maxDeleted limits the states that peers can add for queues which this broker does not have.
 	maxDeleted = 100_000
-	// maxVirtualTime leaves room to count on from any peer's time.
+	// maxVirtualTime limits the times that peers send, so that incrementing one cannot overflow.
 	maxVirtualTime = 1 << 53
-	// deletedFor is how long the state of a deleted queue is kept at least, in milliseconds.
+	// deletedFor is the least time for which the state of a deleted queue is kept, in milliseconds.
 	deletedFor = peers.RetentionDays * 24 * 60 * 60 * 1000
 	// useStep is the least time between two records of a queue's use, in milliseconds.
 	useStep = 1000
-	// maxSentSelectors limits the bytes of a command with selectors, which is a string of OpenWire.
+	// maxSentSelectors limits the bytes of a command with selectors, which must fit an OpenWire
+	// string.
 	maxSentSelectors = 16 << 10
 	// A deletion waits for up to bridgeSteps times bridgeStep for the end of the queue's bridges. The
-	// news that its last consumer has closed may be taking a slower way.
+	// news that its last consumer has closed may be taking a slower path.
 	bridgeSteps = int(2 * time.Second / bridgeStep)
 	bridgeStep  = time.Millisecond
 )
@@ -48,32 +49,31 @@ const (
 // virtualQueue is the state of a virtual topic's queue in the network.
 type virtualQueue struct {
 	Name string `json:"name"`
-	// Time is that of the change, in ms of the network clock, but always above that of the state
-	// which it replaced. It is 0 for a queue that is older than roamingClients.
+	// Time is when the state changed, in ms of the network clock, but always later than the state that
+	// it replaced. It is 0 for a queue that was created before roamingClients was set.
 	Time    int64 `json:"time"`
 	Deleted bool  `json:"deleted,omitempty"`
-	// Inactive means that gcInactiveDestinations has deleted it, which must delete no message.
+	// Inactive means that gcInactiveDestinations has deleted the queue, which must delete no message.
 	Inactive bool `json:"inactive,omitempty"`
-	// SelectorTime is that of the last change of its cached selectors, counted like Time.
+	// SelectorTime is when the queue's cached selectors last changed, counted like Time.
 	SelectorTime int64 `json:"selectorTime,omitempty"`
 }
 
-// virtualUpdate is the body of a virtualCommand.
 type virtualUpdate struct {
 	virtualQueue
-	// Selectors are the cached ones. "" matches every message.
+	// Selectors are the queue's cached selectors. "" matches every message.
 	Selectors []string `json:"selectors,omitempty"`
-	// IsCovered is the result of channels.Table.Covers.
+	// IsCovered means that the sender informs its direct peers itself; see channels.Table.Covers.
 	IsCovered bool `json:"covered,omitempty"`
 }
 
-// source says how a state has come to this broker. It is zero for the broker's own changes.
+// source is the link over which a state has arrived. It is zero for this broker's own changes.
 type source struct {
 	*channels.Link
 	isCovered bool
 }
 
-// replaces reports whether q is later than another state. Of two at one time, the queue exists.
+// replaces reports whether q is later than another state. In a tie, the existing queue wins.
 func (q virtualQueue) replaces(other virtualQueue) bool {
 	if q.Time != other.Time {
 		return q.Time > other.Time
@@ -112,7 +112,7 @@ type Table struct {
 	clients   *roaming.Network
 
 	byName map[string]virtualQueue
-	// usedUnder has the Time of the state under which a queue had a use that is not recorded yet.
+	// usedUnder has, for each queue with a use that is not recorded yet, its state's Time at that use.
 	usedUnder map[string]int64
 	// applying is the queue that is being created or deleted for a peer.
 	applying message.Destination
@@ -144,9 +144,11 @@ func (v *Table) Start(records []store.Record) {
 			continue
 		}
 		state, isKnown := v.byName[d.Name.Name]
-		// Its messages are from before the setting, when a deletion elsewhere did not concern them.
+		// The queue received these messages before roamingClients was set. A deletion on another broker
+		// must not remove them.
 		wasInUse := !isKnown && d.Queue.Len() > 0
-		// So far, only the configuration can have named it. It has precedence over a deletion.
+		// At the start, only the configuration can have set Expected. A configured queue overrides a
+		// deletion.
 		if d.Expected || state.Deleted || wasInUse {
 			v.change(virtualQueue{Name: d.Name.Name})
 		}
@@ -221,7 +223,7 @@ func (v *Table) removed(d *dest.Destination) {
 	if d.Name == v.applying || !v.covers(d.Name) {
 		return
 	}
-	// An MQTT session deletes its queue also when it has only moved to another broker.
+	// An MQTT session deletes its queue even if it has only moved, so other brokers must keep theirs.
 	if d.RemovedFor == message.Unsubscribed {
 		delete(v.byName, d.Name.Name)
 		if v.rt.Persistent {
@@ -233,15 +235,16 @@ func (v *Table) removed(d *dest.Destination) {
 		Inactive: d.RemovedFor == message.Inactive})
 }
 
-// used records a consumer. An earlier deletion on another broker must not take the queue from an
-// application that has asked for it since. This broker cannot tell whether such a deletion is still
-// to come, because it may wait on a busy link, or behind a broken link that is further away.
+// used records that a consumer has opened or closed. An earlier deletion on another broker must not
+// take the queue from an application that has asked for it since. This broker cannot tell whether
+// such a deletion is still to come, because it may wait on a busy link, or behind a broken link
+// that is further away.
 func (v *Table) used(c *consumer.Consumer) {
 	for _, name := range c.Members() {
 		if !v.covers(name) || !v.dests.Exists(name) {
 			continue
 		}
-		// The state is dated ahead, so that it covers the uses until the next record.
+		// The state is dated useStep ahead, so that it also covers the uses until the next record.
 		if now := v.channels.Clock.Millis(); now >= v.byName[name.Name].Time {
 			v.change(virtualQueue{Name: name.Name, Time: now + useStep})
 		} else {
@@ -250,8 +253,9 @@ func (v *Table) used(c *consumer.Consumer) {
 	}
 }
 
-// recordUseLater is for a use that the present state covers. A broker that knows this state dates
-// its deletion just after it, even if that deletion came before the use.
+// recordUseLater advances a state's Time after useStep, for a use that the state already covers. A
+// broker that knows the state dates a deletion just after it, even if the deletion preceded the
+// use.
 func (v *Table) recordUseLater(name message.Destination) {
 	_, hasTimer := v.usedUnder[name.Name]
 	v.usedUnder[name.Name] = v.byName[name.Name].Time
@@ -268,8 +272,8 @@ func (v *Table) recordUseLater(name message.Destination) {
 	})
 }
 
-// selectorsCached tells the peers of a consumer's selector. That is no reason for the queue to
-// exist, so its Time stays.
+// selectorsCached tells the peers of a consumer's selector. That must not bring a deleted queue
+// back, so the state's Time stays.
 func (v *Table) selectorsCached(name message.Destination) {
 	q := v.byName[name.Name]
 	q.Name = name.Name
@@ -277,7 +281,7 @@ func (v *Table) selectorsCached(name message.Destination) {
 	v.set(q, source{})
 }
 
-// change sets a state that begins on this broker.
+// change records a change that this broker has made to a queue, with a new Time.
 func (v *Table) change(q virtualQueue) {
 	q.SelectorTime = v.byName[q.Name].SelectorTime
 	q.Time = max(v.channels.Clock.Millis(), q.Time+1, v.byName[q.Name].Time+1)
@@ -329,7 +333,7 @@ func (v *Table) sendAll(l *channels.Link) {
 	}
 }
 
-// send sends the state of a queue, if the peer may forward to that.
+// send sends the state of a queue, if the peer may forward messages to that queue.
 func (v *Table) send(l *channels.Link, q virtualQueue) {
 	v.sendUpdate(l, virtualUpdate{virtualQueue: q})
 }
@@ -391,7 +395,7 @@ func (v *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	return true
 }
 
-// onExisting applies what is new in a peer's state of a queue that exists there.
+// onExisting applies what is new in a peer's state of a queue that exists on that peer.
 func (v *Table) onExisting(from source, u virtualUpdate) {
 	name := u.destination()
 	own := v.byName[u.Name]
@@ -413,7 +417,6 @@ func (v *Table) onExisting(from source, u virtualUpdate) {
 	}
 }
 
-// isNews reports whether a peer's state replaces this broker's.
 func (v *Table) isNews(q virtualQueue) bool {
 	own, known := v.byName[q.Name]
 	if !known && !v.dests.Exists(q.destination()) {
@@ -456,7 +459,7 @@ func (v *Table) remove(from source, q virtualQueue) {
 	}
 	if !q.Inactive || d.Queue.Len() == 0 {
 		v.applying = d.Name
-		// The error means that it has consumers, or that a prepared transaction needs it.
+		// The error means that the queue has consumers, or that a prepared transaction needs it.
 		_ = d.RemoveFor(false, reason, "the queue was deleted on or behind broker "+from.PeerName)
 		v.applying = message.Destination{}
 	}
