@@ -92,7 +92,6 @@ func (c *Consumer) onlyCounts(a *message.MessageAck) bool {
 	return a.Destination.IsTopic() && c.durable == nil && !c.mixed
 }
 
-// ackWindow executes an acknowledgement of messages that are in the window.
 func (c *Consumer) ackWindow(a *message.MessageAck) error {
 	s, transacted := c.set, !a.Transaction.IsZero()
 	if transacted && a.Type == message.PoisonAck {
@@ -135,8 +134,8 @@ func (c *Consumer) ackWindow(a *message.MessageAck) error {
 }
 
 // ackWithoutConsumer handles an acknowledgement for a watcher, or for a closed consumer, such as an
-// aborted one. The messages of that have been returned, so a transaction that processed them must
-// not commit.
+// aborted one. The messages of a closed consumer have been returned, so a transaction that
+// processed them must not commit.
 func (s *Set) ackWithoutConsumer(a *message.MessageAck) error {
 	if w := s.watches[a.Consumer]; w != nil {
 		w.acknowledge(a)
@@ -172,7 +171,6 @@ func Consumes(a *message.MessageAck) bool {
 	return a.Type != message.DeliveredAck && a.Type != message.RedeliveredAck
 }
 
-// apply executes an acknowledgement outside a transaction.
 func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	switch a.Type {
 	case message.DeliveredAck:

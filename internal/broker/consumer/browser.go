@@ -197,7 +197,7 @@ func (b *browser) freeWhenSent() {
 	}
 }
 
-// takeTurn reports whether the browser may take more memory. If not, it joins the line for that.
+// takeTurn reports whether the browser may take more memory. If not, it waits in the ReadBudget.
 func (b *browser) takeTurn() bool {
 	reads := &b.c.m.reads
 	if b.admitted && !reads.full() || reads.isFree() {
@@ -211,7 +211,6 @@ func (b *browser) takeTurn() bool {
 	return false
 }
 
-// pop removes next[0].
 func (b *browser) pop() {
 	if b.paged {
 		b.c.m.reads.Add(-b.next[0].Message.Size())
@@ -225,7 +224,7 @@ func (b *browser) dropNext() {
 	}
 }
 
-// putBack lets go of the entries in next. The view will find them again.
+// putBack drops the entries in next to free their memory. The view will find them again.
 func (b *browser) putBack() {
 	if len(b.next) > 0 {
 		b.view.Rewind(b.next[0].Seq)
@@ -308,7 +307,6 @@ func (b *browser) read(d *dest.Destination, from, to uint64) {
 	})
 }
 
-// forget skips a queue that has been removed.
 func (b *browser) forget(d *dest.Destination) {
 	i := slices.Index(b.queues, d)
 	if i < 0 {

@@ -66,7 +66,7 @@ func (c *Consumer) confirmWhenKnown() {
 }
 
 // lastingDemand returns the durable subscription or the queue for which the other brokers keep the
-// consumer's messages also after it has closed, or nil.
+// consumer's messages even after it has closed, or nil.
 func (c *Consumer) lastingDemand() *dest.Destination {
 	dests, name := c.m.dests, c.info.Destination
 	switch {

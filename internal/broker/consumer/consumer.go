@@ -73,7 +73,7 @@ type Consumer struct {
 
 	slow              slowState
 	speed             speed
-	trial             trial
+	slowStart         slowStart
 	finished          traffic.Meter // the messages that have left its window for good
 	dispatched, acked int64
 	discarded         int
@@ -81,7 +81,6 @@ type Consumer struct {
 	subscriber string // cached by withDeliveryID
 }
 
-// cursor is the consumer's position in one queue.
 type cursor struct {
 	dest *dest.Destination
 	*queue.Cursor
@@ -170,7 +169,7 @@ func (c *Consumer) start() {
 		c.resumes = !isNew
 	}
 	c.attachMembers()
-	c.beginTrial()
+	c.beginSlowStart()
 	if c.durable != nil {
 		if info.Retroactive {
 			c.durable.Recover(info.RetainedOnly || isNew && c.durable.Inherit(), false)
@@ -206,7 +205,8 @@ func (c *Consumer) attachMembers() {
 	}
 }
 
-// fileWildcards lets new destinations find the consumer, by the rights that its user has now.
+// fileWildcards indexes the consumer's wildcards, narrowed by its user's permissions, so that new
+// destinations find it.
 func (c *Consumer) fileWildcards() {
 	c.unfileWildcards()
 	for _, name := range c.members {
@@ -288,7 +288,8 @@ func (c *Consumer) Gate(time.Duration) message.Decision {
 	return message.Decision{}
 }
 
-// socketHasRoom is always true for a pulling consumer, which gets one message at a time.
+// socketHasRoom reports whether the connection's output can take another message. It is always true
+// for a pulling consumer, which gets one message at a time.
 func (c *Consumer) socketHasRoom() bool {
 	if c.credit == nil {
 		return c.window.Prefetch() == 0 || c.conn.Out.Room()
@@ -323,8 +324,9 @@ func (c *Consumer) mayRead(e *queue.Entry) bool {
 	return !c.isOutOfScope(topic) && c.conn.Rights.Has(access.Read, topic)
 }
 
-// isOutOfScope is true for most of what a fleet's shared subscription offers to one device. Asking
-// for the right instead would fill each device's cache with the topics of all others.
+// isOutOfScope reports whether a topic is outside the one pattern that the user may read. That is
+// true for most messages of a shared subscription of many devices. Checking the permission instead
+// would fill each device's cache with the topics of all others.
 func (c *Consumer) isOutOfScope(topic message.Destination) bool {
 	narrowed := len(c.scope) == 1 && len(c.members) == 1 && c.scope[0] != c.members[0]
 	return narrowed && !policy.Matches(c.scope[0], topic) && !topic.IsPattern()
@@ -386,7 +388,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	if c.fetch != nil {
 		c.fetch.noteTaken(m)
 	}
-	c.countTrialMessage()
+	c.countInSlowStart()
 	d.CountDispatched()
 	if m.GroupID != "" && d.LeasesGroups() {
 		c.takeGroup(m.GroupID)
@@ -427,7 +429,7 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 	case c.credit == nil || c.window.Capacity() == 0:
 		p.finish()
 	case p.mayFetch:
-		// The client of a drain sees the message only when the drain ends, so that must not wait.
+		// The client of a drain sees the message only when the drain ends, so the drain must end at once.
 		p.mayFetch = false
 		c.m.rt.Soon(p.answerEmpty)
 	}
@@ -439,7 +441,6 @@ func (c *Consumer) notifyDispatched(d *dest.Destination, m *message.Message) {
 	}
 }
 
-// queueOf returns the queue that offers an entry.
 func (c *Consumer) queueOf(e *queue.Entry) *dest.Destination {
 	if len(c.cursors) == 1 {
 		return c.cursors[0].dest

@@ -127,7 +127,6 @@ func (c *Consumer) republish(topic message.Destination, m *message.Message, fail
 	c.credit.released = append(c.credit.released, dest.BacklogItem{Name: topic, Message: m})
 }
 
-// deliverReleased delivers the released topic messages while the consumer has capacity.
 func (c *Consumer) deliverReleased() {
 	for k := c.credit; len(k.released) > 0 && c.hasTopicCapacity(); {
 		it := k.released[0]

@@ -13,7 +13,6 @@ import (
 // HTTP client that ignores its cookie. It may use memory that nobody else needs. Before its backlog
 // would be spilled or would block a producer, its connection is closed.
 
-// expendables are the expendable consumers of one broker.
 type expendables struct {
 	list    []*Consumer // oldest first
 	listens bool        // to Events.Enqueued

@@ -10,7 +10,7 @@ import (
 )
 
 // The ways in which a consumer gives messages back. Clients also release or leave what they have
-// only prefetched, so one consumed message excuses those two.
+// only prefetched, so one consumed message excuses released and leftBehind.
 var (
 	released = failure.Failure{Reason: message.Returned, Excuse: 1,
 		Text: "it settles them as released, which counts as no delivery attempt",
@@ -55,8 +55,8 @@ func (c *Consumer) countTopicReturn(how failure.Failure, topic message.Destinati
 	c.conn.Fail(how)
 }
 
-// countRetry is countReturn for a consumer that stays, and may get the message again. It also
-// counts for the message, if that is the oldest: later ones may come back untried.
+// countRetry is countReturn for a consumer that stays open, and may get the message again. It also
+// counts a retry of the message if that is the queue's oldest; later ones may come back untried.
 func (c *Consumer) countRetry(how failure.Failure, x *delivery) {
 	c.countReturn(how, x)
 	d := c.queueHolding(x)

@@ -38,10 +38,8 @@ type fetchState struct {
 	isIdle bool
 }
 
-// fetches counts the unanswered calls of Network.Fetch.
 type fetches struct{ open int }
 
-// noteTaken is called for each queue message that the consumer takes.
 func (f *fetchState) noteTaken(m *message.Message) {
 	f.isIdle = false
 	if n := len(m.BrokerPath); n > 0 && !slices.Contains(f.sources, m.BrokerPath[n-1]) {

@@ -16,10 +16,11 @@ import (
 // When a connection is lost or a slow consumer is aborted, each unacknowledged message that it was
 // sent has a failed delivery and becomes a suspect. To find the one that crashes or hangs the
 // application, a consumer gets a suspect only into an empty window, and nothing else until it has
-// settled that: a trial. Only a failed trial makes a dead letter.
+// settled the suspect: a probation. Only a failed probation makes a dead letter.
 //
-// A crash also ends the trials of the other consumers in the same process. So a trial that overlaps
-// another one of the same application proves nothing, and a last attempt is exclusive among them.
+// A crash also ends the probations of the other consumers in the same process. So a probation that
+// overlaps another one of the same application proves nothing, and a last attempt is exclusive
+// among them.
 //
 // An application may wait for more messages before it acknowledges. Each wait therefore ends after
 // a time, which doubles with each failure so that a slow crash is found in the end.
@@ -30,14 +31,14 @@ const (
 	maxDoublings = 6
 )
 
-// isolation is the state of a consumer that has a trial or waits to begin one.
+// isolation is the state of a consumer that runs a probation, or waits to begin one.
 type isolation struct {
 	app      *application
-	suspect  *queue.Entry // of the trial; nil while the consumer waits for one
-	overlaps bool         // another trial of app was running when this one began
+	suspect  *queue.Entry // of the probation; nil while the consumer waits for one
+	overlaps bool         // another probation of app was running when this one began
 	number   uint64       // application.begun after it began
 	counted  bool         // it is in app.running
-	last     bool         // an exclusive trial
+	last     bool         // an exclusive probation
 	// impatient is set when the wait is over, and the consumer takes messages as usual.
 	impatient bool
 	acked     int64 // Consumer.acked at that time
@@ -47,7 +48,7 @@ type isolation struct {
 // appKey identifies the connections that may belong to one process.
 type appKey struct{ host, user string }
 
-// application has the trials of the connections with one appKey, for as long as there are any.
+// application has the probations of the connections with one appKey, for as long as there are any.
 type application struct {
 	key       appKey
 	running   int
@@ -112,7 +113,7 @@ func (c *Consumer) application() *application {
 	return m.applications[key]
 }
 
-// awaitProgress makes the consumer impatient once it has acknowledged nothing for that long.
+// awaitProgress makes the consumer impatient once it has acknowledged nothing for timeout.
 func (c *Consumer) awaitProgress(timeout, since time.Duration) {
 	x, rt := c.isolation, c.m.rt
 	x.timer = rt.After(since+timeout-rt.Mono(), func() {
@@ -122,13 +123,13 @@ func (c *Consumer) awaitProgress(timeout, since time.Duration) {
 		}
 		x.stopBlocking()
 		x.impatient, x.acked = true, c.acked
-		// A consumer that hangs must not void the trials of its application for ever.
+		// A consumer that hangs must not invalidate the probations of its application for ever.
 		x.timer = rt.After(maxProgressWait, func() { c.m.stopCounting(x) })
 		c.resume()
 	})
 }
 
-// stopBlocking lets the consumers go on that wait for a trial.
+// stopBlocking resumes the consumers that wait for the end of this probation.
 func (x *isolation) stopBlocking() {
 	if x.suspect == nil || x.impatient {
 		return
@@ -187,7 +188,7 @@ func (c *Consumer) reviewIsolation() {
 	}
 }
 
-// soleSuspect ends the isolation of a closing consumer. It returns the suspect of its trial if
+// soleSuspect ends the isolation of a closing consumer. It returns the suspect of its probation if
 // nothing else can have caused a crash, or nil.
 func (c *Consumer) soleSuspect() *queue.Entry {
 	x := c.isolation
@@ -215,7 +216,7 @@ func (c *Consumer) countFailure(d *dest.Destination, e *queue.Entry) bool {
 	return c.m.journal.CountFailure(&d.State, e) >= limit
 }
 
-// giveUp dead-letters an entry whose last trial has failed.
+// giveUp dead-letters an entry whose last probation has failed.
 func giveUp(r dest.Ref) {
 	r.Dest.CountReason(message.DeliveryLimit, 1)
 	r.Dest.Poison(r.Entry, fmt.Sprintf("java.lang.Throwable: maxDeliveryAttempts (%d) reached: in %d"+

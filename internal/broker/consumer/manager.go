@@ -1,10 +1,3 @@
-// Package consumer owns clients' consumers and queue browsers: their prefetch windows, their
-// acknowledgements, and the topic messages that wait for them.
-//
-// A Manager belongs to one broker and a Set to one connection. Package broker passes the
-// connection's consumer commands to its Set. Queues and topics call a Consumer through
-// queue.Subscriber and dest.Consumer. A bridge's subscription is not a Consumer; see package
-// peering. Nor is a Watcher, which sees messages pass and has no effect on them.
 package consumer
 
 import (
@@ -82,7 +75,7 @@ type Manager struct {
 	queues   dest.Attachment[queueState]
 
 	expendables  expendables
-	applications map[appKey]*application // nil until the first trial; see isolation.go
+	applications map[appKey]*application // nil until the first probation; see isolation.go
 
 	grace           *Grace // nil until the broker is about to stop
 	hasWarnedOfAMQP bool
@@ -124,7 +117,7 @@ func (m *Manager) Has(c *conn.Conn, id message.ConsumerID) bool {
 	return set != nil && set.byID[id] != nil
 }
 
-// UpdateScopes must be called when the rights of a connection have changed.
+// UpdateScopes must be called when the permissions of a connection have changed.
 func (m *Manager) UpdateScopes(of *conn.Conn) {
 	for _, c := range m.Of(of) {
 		if !c.info.Browser && !c.closed {

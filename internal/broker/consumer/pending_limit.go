@@ -45,7 +45,6 @@ func (c *Consumer) setPendingLimit(p *policy.Entry) {
 // HasPendingLimit reports whether the consumer's backlog is bounded by discarding messages.
 func (c *Consumer) HasPendingLimit() bool { return c.limit.max >= 0 }
 
-// addToBacklog appends a message and enforces the limit.
 func (c *Consumer) addToBacklog(it dest.BacklogItem) {
 	l := &c.limit
 	if it.Dest == nil || l.max < 0 {

@@ -32,12 +32,11 @@ const (
 	noRequest request = iota
 	requested
 	// passedOver means that a message for the consumer has left for another broker before its next
-	// pull. It must then pull twice to ask again. Otherwise two consumers that poll in turn would draw
-	// one message to and fro, and neither would ever find it.
+	// pull. The consumer must then pull twice to count as asking again. Otherwise two consumers that
+	// poll in turn would draw one message to and fro, and neither would ever find it.
 	passedOver
 )
 
-// foundNothing records a pull, or a drain, that has ended without a message.
 func (r *request) foundNothing() {
 	if *r == passedOver {
 		*r = noRequest
@@ -113,7 +112,6 @@ func (s *Set) Pull(cmd *message.MessagePull) {
 	}
 }
 
-// finish ends the pull after a message has been dispatched.
 func (p *pull) finish() {
 	p.c.pull = nil
 	if p.timer != nil {

@@ -51,7 +51,6 @@ func (r *ReadBudget) full() bool {
 	return r.used > unlimitedRead
 }
 
-// isFree reports whether a reader may go on without waiting.
 func (r *ReadBudget) isFree() bool { return !r.reading && len(r.waiting) == 0 && !r.full() }
 
 // Wait calls admitted in a later event, when the budget has room and the earlier readers have had

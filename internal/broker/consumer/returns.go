@@ -20,8 +20,9 @@ type settled struct {
 	sequence int64  // the broker sequence of its message
 }
 
-// seenUpTo returns two numbers of deliveries on the connection. Those up to seen count as attempts.
-// The application may also have seen those up to possibly, which are only marked.
+// seenUpTo returns two numbers of deliveries on the connection. Those up to seen count as delivery
+// attempts. The application may also have seen those up to possibly, which only get the redelivered
+// flag.
 func (c *Consumer) seenUpTo(last lastSeen) (seen, possibly uint64) {
 	switch {
 	case last.sequence == message.LastDeliveredUnknown:
@@ -70,7 +71,7 @@ func (c *Consumer) returnAll(last lastSeen) {
 			x.Ref.HandTo(tx)
 			return
 		}
-		// ActiveMQ marks no message of a queue on a mere possibility.
+		// ActiveMQ sets no redelivered flag on a queue's message that the application only may have seen.
 		asActiveMQ := d.Policy.ForgetsDeliveries && d.Durable == nil
 		switch {
 		case x.Number <= seen:

@@ -31,8 +31,8 @@ type speed struct {
 	recent    recentCount
 }
 
-// start records that the consumer has received a message. It has been idle only until offered: a
-// wait for the broker's disk after that is part of its usual cycle.
+// start records that the consumer has received a message, which the queue offered at offered. A
+// wait for the broker's disk after that time does not count as idle.
 func (s *speed) start(now, offered time.Duration) {
 	if s.working {
 		return
@@ -78,15 +78,16 @@ func (c *Consumer) measure(finished int) {
 // Capacity implements dest.Consumer.
 func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	now := c.m.rt.Mono()
-	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(now), Trial: c.OnTrial()}
+	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(now),
+		Trial: c.InSlowStart(), Asked: c.request == requested}
 	k.Room = k.Free + 1
-	k.Asked = c.request == requested
 	if k.Trial {
-		k.Excess = int(max(0, c.dispatched-c.trial.allowance(now)))
-		// The second spare message makes up for the one that a new bridge has not sent.
-		allowed := c.trial.room(now, c.dispatched)
+		k.Excess = int(max(0, c.dispatched-c.slowStart.allowance(now)))
+		// A new consumer gets a second spare message, to make up for the one that a new bridge has not
+		// sent.
+		allowed := c.slowStart.room(now, c.dispatched)
 		k.Room = min(k.Room+1, int(allowed))
-		k.ForJob = max(0, k.Room-int(max(0, allowed-c.trial.extraForJob(now))))
+		k.ForJob = max(0, k.Room-int(max(0, allowed-c.slowStart.extraForJob(now))))
 		k.Free = min(k.Free, k.Room)
 		k.PerHour = 0
 	}

@@ -119,7 +119,6 @@ func (c *Consumer) deliverItem(it dest.BacklogItem) {
 	c.notifyDispatched(it.Dest, it.Message)
 }
 
-// drainBacklog delivers from the backlog while the consumer has capacity.
 func (c *Consumer) drainBacklog() {
 	if c.credit != nil {
 		c.deliverReleased()

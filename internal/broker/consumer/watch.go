@@ -70,7 +70,6 @@ type Watcher struct {
 	gapDue  bool // a timer will report them
 }
 
-// watchers are the watchers of one broker.
 type watchers struct {
 	m      *Manager
 	bytes  int64 // of all windows
@@ -194,7 +193,7 @@ func (w *Watcher) skip() {
 	if w.bytes > 0 || w.gapDue {
 		return
 	}
-	// Other watchers hold the budget, and this reader has no reason to call Done.
+	// Other watchers hold the budget. This reader will not call Done, so a timer reports the gap.
 	w.gapDue = true
 	w.all.m.rt.After(gapDelay, func() {
 		w.gapDue = false

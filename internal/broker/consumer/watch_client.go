@@ -22,7 +22,6 @@ func asksToWatch(info *message.ConsumerInfo) bool {
 	return info.Browser && info.DestinationOptions == WatchOption && info.SubscriptionName == ""
 }
 
-// clientWatch is the Viewer for a client's connection.
 type clientWatch struct {
 	watcher    *Watcher
 	conn       *conn.Conn
@@ -30,7 +29,6 @@ type clientWatch struct {
 	deliveries lists.FIFO[uint64] // the connection's numbers of the messages in the window
 }
 
-// watch executes a ConsumerInfo that asksToWatch.
 func (s *Set) watch(info *message.ConsumerInfo) error {
 	if s.watches[info.ID] != nil {
 		return nil

@@ -9,32 +9,33 @@ import (
 
 // Spring opens a consumer for each message, with the same large prefetch as one that stays for
 // days. If that prefetch counted, each would draw the backlog from another broker and leave it
-// behind. A new consumer of a queue is therefore on trial: bridges bring it one message, and one
-// more for each step of time that it stays. The trial ends when it finishes a second message, or
-// outlives a consumer for one message.
+// behind. A new consumer of a queue is therefore in slow start: bridges bring it one message, and
+// one more for each step of time that it stays. The slow start ends when it finishes a second
+// message, or stays longer than a consumer for one message would.
 //
-// All this decides only where a message waits, and for how short a time. A consumer that needs
+// All this decides only where a message waits, and only for a short time. A consumer that needs
 // several messages before it acknowledges any gets them by staying.
 
 const (
 	// A step is twice the time that the queue's consumers keep their one message, within these limits.
-	minTrialStep = 100 * time.Millisecond
-	maxTrialStep = 500 * time.Millisecond
+	minStep = 100 * time.Millisecond
+	maxStep = 500 * time.Millisecond
 	// A consumer that is not known to take one message gets quickSteps more, one for each quickStep.
-	// Those let a steady consumer end its trial soon. Until a queue has seen a consumer decline a
+	// Those let a steady consumer end its slow start soon. Until a queue has seen a consumer decline a
 	// message, all steps after the first message are quick: a transacted job acknowledges nothing
 	// before its end, and takes a longer pause for the end of the queue.
 	quickStep  = 25 * time.Millisecond
 	quickSteps = 2
-	// A trial lasts from the first message for minTrial and twice that time, which counts up to
-	// maxKept. Without cause for doubt, it ends after idleTrial if no message has come.
-	minTrial  = time.Second
-	idleTrial = 500 * time.Millisecond
-	maxKept   = 10 * time.Second
-	// trustedTrials is how many consumers may take one message before the next is offered more again.
-	// An application that gives up waiting for a second message would otherwise never show its need.
-	trustedTrials = 16
-	// Gap is how long a queue expects a successor to a consumer that has closed on trial.
+	// A slow start lasts from the first message for minLength, plus twice habit.kept, which is at most
+	// maxKept. If the queue's last consumers were steady, it ends after idleLength without a message.
+	minLength  = time.Second
+	idleLength = 500 * time.Millisecond
+	maxKept    = 10 * time.Second
+	// trustedStarts is how many consumers in a row may be limited to one message before the next is
+	// offered more again. An application that gives up waiting for a second message would otherwise
+	// never show its need.
+	trustedStarts = 16
+	// Gap is how long a queue expects a successor to a consumer that has closed in slow start.
 	Gap = time.Second
 )
 
@@ -43,7 +44,7 @@ type habit struct {
 	brief   bool          // the last one that finished any message finished only one
 	idle    bool          // the last one finished none
 	kept    time.Duration // for how long one kept its only message, although it could have had more
-	trusted int           // see trustedTrials; 0 if none has been seen to do that
+	trusted int           // see trustedStarts; 0 if none has been seen to do that
 	bridged bool          // the queue has had a bridge, whose consumers may want the backlog
 
 	closedAt  time.Duration
@@ -51,30 +52,30 @@ type habit struct {
 	gapEndsAt time.Duration
 }
 
-// trial is the state of a consumer's trial.
-type trial struct {
+// slowStart is the state of a consumer's slow start.
+type slowStart struct {
 	step, length time.Duration
 	quick        int64 // quickSteps or 0
 	isSuspected  bool  // an earlier consumer has declined a message, and no steady one has followed
 	// atFirst is the allowance at the first message, from which the steps are quick. It is 0 before
-	// that message, and for a suspected consumer.
+	// that message, and with isSuspected.
 	atFirst int64
-	// began is the time of the consumer's first message. If its predecessors give no cause for doubt,
-	// waiting counts too, and it is the time of opening.
+	// began is the time of the consumer's first message. If the queue's last consumers were steady, it
+	// is the time of opening instead, so that waiting counts too.
 	began       time.Duration
 	awaitsFirst bool
 	firstAt     time.Duration
 	finished    int
-	// found counts the messages beyond its allowance that it has found waiting on its own broker.
+	// found counts the messages beyond the allowance that the consumer has found on its own broker.
 	found int64
 	// limits means that the consumer's own queue also keeps to the allowance, so that the backlog is
 	// not hidden in its prefetch.
 	limits bool
 }
 
-// beginTrial is called when the consumer has been attached to its queues.
-func (c *Consumer) beginTrial() {
-	c.trial = trial{step: minTrialStep, quick: quickSteps, length: idleTrial, began: c.m.rt.Mono()}
+// beginSlowStart begins the slow start, when the consumer has been attached to its queues.
+func (c *Consumer) beginSlowStart() {
+	c.slowStart = slowStart{step: minStep, quick: quickSteps, length: idleLength, began: c.m.rt.Mono()}
 	if len(c.cursors) == 0 { // a wildcard may get queues later
 		return
 	}
@@ -87,67 +88,67 @@ func (c *Consumer) beginTrial() {
 	if !q.habit.brief && !replacesIdle {
 		return
 	}
-	h, t := &q.habit, &c.trial
+	h, t := &q.habit, &c.slowStart
 	h.bridged = h.bridged || len(d.Bridges) > 0
 	t.awaitsFirst = true
-	t.length = minTrial + 2*h.kept
+	t.length = minLength + 2*h.kept
 	t.isSuspected = h.kept > 0 || h.trusted > 0
 	if h.trusted > 0 {
-		t.step = min(max(2*h.kept, minTrialStep), maxTrialStep)
+		t.step = min(max(2*h.kept, minStep), maxStep)
 		t.quick = 0
 		t.limits = h.bridged
 	}
 }
 
-func (t *trial) isOn(now time.Duration) bool {
+func (t *slowStart) isOn(now time.Duration) bool {
 	return t.finished < 2 && (t.awaitsFirst || now < t.began+t.length)
 }
 
 // allowance returns how many messages the consumer may have had by now.
-func (t *trial) allowance(now time.Duration) int64 {
+func (t *slowStart) allowance(now time.Duration) int64 {
 	if t.awaitsFirst {
 		return 1
 	}
 	return t.usualAllowance(now) + t.extraForJob(now)
 }
 
-func (t *trial) usualAllowance(now time.Duration) int64 {
+func (t *slowStart) usualAllowance(now time.Duration) int64 {
 	age := now - t.began
 	return 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
 }
 
-// extraForJob returns the part of the allowance that only spares a job a long pause.
-func (t *trial) extraForJob(now time.Duration) int64 {
+// extraForJob returns the part of the allowance that only keeps a job, which reads until nothing
+// comes, from ending at a pause.
+func (t *slowStart) extraForJob(now time.Duration) int64 {
 	if t.atFirst == 0 {
 		return 0
 	}
 	return max(0, t.atFirst+int64((now-t.firstAt)/quickStep)-t.usualAllowance(now))
 }
 
-// room returns how many more messages bridges may bring a consumer that has had some. Those that it
-// has found here use up no later step, or a job that reads until nothing comes would end beside a
-// backlog.
-func (t *trial) room(now time.Duration, dispatched int64) int64 {
+// room returns how many more messages bridges may bring a consumer that has had dispatched.
+// Messages that it has found on this broker use up no later step, or a job that reads until nothing
+// comes would end beside a backlog.
+func (t *slowStart) room(now time.Duration, dispatched int64) int64 {
 	return max(0, t.allowance(now)+t.found-dispatched)
 }
 
-// OnTrial reports whether the consumer may be one that lives for a single message.
-func (c *Consumer) OnTrial() bool { return c.trial.isOn(c.m.rt.Mono()) }
+// InSlowStart reports whether the consumer may be one that lives for a single message.
+func (c *Consumer) InSlowStart() bool { return c.slowStart.isOn(c.m.rt.Mono()) }
 
 // awaitsAllowance reports whether the consumer's queues must give it nothing now. A pull is exempt,
 // because it shows that the application wants the message.
 func (c *Consumer) awaitsAllowance() bool {
-	return c.trial.limits && c.pull == nil && c.OnTrial() &&
-		c.dispatched >= c.trial.allowance(c.m.rt.Mono())
+	return c.slowStart.limits && c.pull == nil && c.InSlowStart() &&
+		c.dispatched >= c.slowStart.allowance(c.m.rt.Mono())
 }
 
-// countTrialMessage is called for each queue message that the consumer takes.
-func (c *Consumer) countTrialMessage() {
-	t, now := &c.trial, c.m.rt.Mono()
+func (c *Consumer) countInSlowStart() {
+	t, now := &c.slowStart, c.m.rt.Mono()
 	if c.dispatched == 1 {
 		t.firstAt = now
 		if !t.awaitsFirst && t.isOn(now) {
-			t.length = now - t.began + minTrial
+			t.length = now - t.began + minLength
 		}
 	}
 	if t.awaitsFirst {
@@ -165,9 +166,8 @@ func (c *Consumer) countTrialMessage() {
 	}
 }
 
-// countFinished is called when the consumer acknowledges messages.
 func (c *Consumer) countFinished(n int) {
-	t := &c.trial
+	t := &c.slowStart
 	t.finished = min(t.finished+n, 2)
 	if t.limits && t.finished == 2 {
 		t.limits = false
@@ -181,9 +181,9 @@ func (c *Consumer) wakeQueues() {
 	}
 }
 
-// teach lets one of a closing consumer's queues learn from it.
+// teach updates the habit of one of a closing consumer's queues.
 func (c *Consumer) teach(d *dest.Destination) {
-	h, t, now := &c.m.queues.Get(d).habit, &c.trial, c.m.rt.Mono()
+	h, t, now := &c.m.queues.Get(d).habit, &c.slowStart, c.m.rt.Mono()
 	h.closedAt = now
 	h.bridged = h.bridged || len(d.Bridges) > 0
 	h.idle = t.finished == 0
@@ -197,7 +197,7 @@ func (c *Consumer) teach(d *dest.Destination) {
 		h.trusted = 0
 	case t.finished == 1 && declined:
 		h.kept = min(now-t.firstAt, maxKept)
-		h.trusted = trustedTrials
+		h.trusted = trustedStarts
 	case c.dispatched > 0:
 		h.trusted = max(0, h.trusted-1)
 	}
@@ -212,7 +212,7 @@ func (c *Consumer) teach(d *dest.Destination) {
 	}
 }
 
-// watchGap ends the gap when no further consumer has prolonged it.
+// watchGap stops expecting a successor after Gap, unless a further consumer has closed meanwhile.
 func (m *Manager) watchGap(d *dest.Destination, h *habit) {
 	m.rt.After(h.gapEndsAt-m.rt.Mono(), func() {
 		if m.rt.Mono() < h.gapEndsAt {
