@@ -122,9 +122,9 @@ func (r *Registry) PrepareStop() (isReady bool) { return r.hooks.MessageGroups.P
 // queues with a networkGroupStopWait. It calls done when they have answered, or at once.
 func (r *Registry) AnnounceStop(done func()) { r.hooks.MessageGroups.AnnounceStop(done) }
 
-// stamp gives a new message its place in the order of the network. w may be nil.
+// stamp gives a new message its order time; see package network/groups. w may be nil.
 func (d *Destination) stamp(m *message.Message, w journal.Waiter) {
-	hasStamp := m.Arrival >= network.FirstStamp
+	hasStamp := m.Arrival >= network.MinOrderTime
 	if !d.ordersGroups() {
 		if hasStamp { // a topic has another use for the field
 			m.Arrival = 0

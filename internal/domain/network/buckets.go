@@ -4,9 +4,9 @@ import (
 	"hash/crc32"
 )
 
-// FirstStamp is the lowest value of Message.Arrival that is the place of a queue's message in the
-// order of the network; see package broker/network/groups.
-const FirstStamp = 1 << 62
+// MinOrderTime is the lowest value of Message.Arrival that is an order time: the position of a
+// queue's message in its group; see package broker/network/groups.
+const MinOrderTime = 1 << 62
 
 // Bucket is one of the 256 classes of message groups whose ownership is tracked across a network.
 // BucketOf is part of the protocol: all brokers must compute the same results.

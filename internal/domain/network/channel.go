@@ -11,16 +11,16 @@ const SurveyLevel = 2
 // reading further; package manage/survey defines the rest.
 const SurveyPrefix = controlPrefix + "2 "
 
-// Channel is a link to a Hopwire peer as surveys and package broker/network/channels use it. It
-// works in both directions, also on a one-way bridge.
+// Channel is a link to a Hopwire peer, as surveys and package broker/network/channels use it. It
+// works in both directions, even on a one-way bridge. The fields from Carrier to AfterRoundTrip are
+// set only if Forwards is.
 type Channel struct {
 	Peer     message.BrokerID
 	PeerName string
-	Level    int  // the lower of both brokers' protocol levels
-	Dialled  bool // by this broker
-	// Address is set if Forwards is.
-	Address PeerAddress
-	// As is the local user whose rights limit the link; nil means all rights.
+	Level    int         // the lower of both brokers' protocol levels
+	Dialled  bool        // by this broker
+	Address  PeerAddress // set if Forwards is
+	// As is the local user whose permissions limit the link; nil means no limit.
 	As *message.Principal
 	// Carries reports whether the network connector's included and excluded destinations permit a
 	// destination. It is nil if the connector has no such lists, or belongs to the peer.
@@ -29,21 +29,19 @@ type Channel struct {
 	Terms LinkTerms
 	// Forwards and Receives are the directions in which messages cross.
 	Forwards, Receives bool
-	// Carrier is set if Forwards is.
-	Carrier Carrier
-	Lender  Lender // likewise
-	// AfterDemand, which is also set then, calls f in a later event. The local broker has then
-	// advertised all that the peer has advertised so far of the consumers on a broker.
+	Carrier            Carrier
+	Lender             Lender
+	// AfterDemand calls f in a later event, when this broker has advertised all that the peer has
+	// advertised so far of the consumers on broker origin.
 	AfterDemand func(origin message.BrokerID, f func())
-	// HasDemand, which is also set then, reports whether the bridge serves all the subscribers of
-	// topics that the peer had when the link opened.
+	// HasDemand reports whether the bridge serves all topic subscribers that the peer had when the
+	// link opened.
 	HasDemand func() bool
-	// SeesConsumersOf, which is also set then, reports whether the bridge hears of the peer's
-	// consumers of a destination. SeesAllConsumers means that no destinationFilter hides any.
+	// SeesConsumersOf reports whether the bridge hears of the peer's consumers of a destination.
+	// SeesAllConsumers means that no destinationFilter hides any.
 	SeesConsumersOf  func(message.Destination) bool
 	SeesAllConsumers bool
-	// AfterRoundTrip, which is also set then, calls f when all that the peer has sent so far has
-	// arrived, unless the link ends first.
+	// AfterRoundTrip calls f when all that the peer has sent so far has arrived, unless the link ends.
 	AfterRoundTrip func(f func())
 	Out            Output
 	Closed         bool

@@ -49,8 +49,8 @@ type Control struct {
 	Links []message.ConnectionID // the asker's connections on the peer; empty closes none
 	Keys  []InDoubtKey
 	Known []bool
-	// Seen, in an Ask, means that the asker understands Seen in the answer. In a Known it means that a
-	// client may have received an unknown message before the peer was killed.
+	// Seen, in an Ask, means that the asker understands Seen in the answer. In a Known, it means that
+	// a client may have received one of the missing messages before the peer was killed.
 	Seen bool
 
 	Inquiry
@@ -182,7 +182,6 @@ func ParseControl(text string) (Control, error) {
 	return c, err
 }
 
-// parsePathHashes sets the path hash of each key.
 func parsePathHashes(text string, keys []InDoubtKey) error {
 	if len(text) != len(keys)*pathHashChars {
 		return message.Errorf(message.Protocol, "control command: %d digits of path hashes for %d"+
@@ -213,7 +212,6 @@ func parseFlags(text string) ([]bool, error) {
 	return out, nil
 }
 
-// parseLinks parses the leading link lines and returns the remaining text.
 func parseLinks(text string) ([]message.ConnectionID, string, error) {
 	var out []message.ConnectionID
 	for strings.HasPrefix(text, linkWord) {

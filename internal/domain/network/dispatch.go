@@ -18,13 +18,13 @@ type Endpoint interface {
 	Wall() int64
 	After(d time.Duration, f func())
 
-	// LookUp, Capacity and MaySkip find the answers to the peer's queries. done may be called later.
+	// LookUp, Capacity and MaySkip find the answers to the peer's queries. They may call done later.
 	LookUp(ask Control, done func(known []bool, seen bool))
 	Capacity(q CapacityQuery, done func(CapacityReport))
 	MaySkip(topics []string) SkipVerdict
 
-	// These take the peer's answers. OnInDoubtAnswer gets a Known or a Later. An end that never asks
-	// returns false.
+	// These methods receive the peer's answers. OnInDoubtAnswer gets a Known or a Later. An end that
+	// never asks returns false.
 	OnInDoubtAnswer(c Control)
 	OnTime(wall int64) (valid bool)
 	OnCapacity(r CapacityReport)
@@ -33,7 +33,7 @@ type Endpoint interface {
 	// OnInquiry takes an Ask or a Known that is for the core.
 	OnInquiry(c Control)
 
-	// These take the commands that other packages decode.
+	// These methods receive the commands that other packages decode.
 	OnSurvey(text string)
 	OnLevel4(text string) (valid bool)
 }
@@ -44,7 +44,6 @@ var (
 	ErrInvalidCommand = errors.New("the peer sent the invalid control command")
 )
 
-// levels lists the levels after the first, each with the prefix of its commands.
 var levels = [...]struct {
 	level   int
 	prefix  string
@@ -71,7 +70,7 @@ func Dispatch(end Endpoint, level int, text string) error {
 		}
 		return nil
 	}
-	// This also refuses a command of a level that the link does not have.
+	// receiveLevel1 also refuses a command of a level that the link does not have.
 	return receiveLevel1(end, level, text)
 }
 

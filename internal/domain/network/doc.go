@@ -1,6 +1,16 @@
 // Package network defines the types that a broker and its bridges share, so that neither imports
 // the other, and encodes the data that Hopwire brokers exchange in addition to OpenWire. It has no
-// state. Package bridge/session explains how the pieces work together.
+// state. Package bridge/session explains how the parts work together.
+//
+// Terms:
+//
+//	demand           the consumers on other brokers, as advisories announce them
+//	route            a subscription that leads to one broker's consumers, at any distance
+//	target           the broker that a routed message is addressed to
+//	network durable  a bridge's durable subscription, which keeps topic messages for its peer
+//	in doubt         said of a forwarded message that the peer may or may not have
+//	level            the version of Hopwire's additions to OpenWire that a link uses
+//	hub, spoke       a broker with many peers; a broker whose only peer is a hub
 //
 // Between a broker and its own bridges (subscription.go, indoubt.go, durable.go):
 //

@@ -18,7 +18,8 @@ const DrainPrefix = "ID:drain-of-"
 const SearchPrefix = "hopwire-search-"
 
 // ExportPrefix begins the client id of a connection that sends the messages of an export again. No
-// duplicateWindow drops those. As it begins like a generated id, no other broker is asked about it.
+// duplicateWindow drops those messages. As the prefix begins like a generated id, no other broker
+// is asked about it.
 const ExportPrefix = "ID:export-"
 
 // ExportAction is the AMQ_SCHEDULER_ACTION with which hopwire drain reads a broker's jobs. It is

@@ -40,8 +40,8 @@ func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, DurablePre
 // String describes the subscription for operators.
 func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
 
-// PartPrefix begins the name of a durable subscription that holds messages for another one of its
-// client, while that moves between brokers: MOVED:N:NAME.
+// PartPrefix begins the name of a part: a durable subscription that holds messages for another one
+// of the same client, while that moves between brokers. The name is MOVED:N:NAME.
 const PartPrefix = "MOVED:"
 
 // SubscriberSum identifies a set of durable subscriptions. It is zero for the empty set.
@@ -142,11 +142,13 @@ type DurableMetadata struct {
 	Paths Paths `json:"paths,omitempty"`
 	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
 	Relays bool `json:"relays,omitempty"`
-	// Ruled is RemoteDemand.OwnVirtual for the peer's own subscribers.
+	// Ruled means that the peer's own virtual destinations feed its subscribers
+	// (RemoteDemand.OwnVirtual).
 	Ruled bool `json:"ruled,omitempty"`
 	// Bypassed means that messages for the peer itself take another route if there is one.
 	Bypassed bool `json:"bypassed,omitempty"`
-	// Unaddressed is the last sequence that was kept under a TTL, without targets. The broker sets it.
+	// Unaddressed is the sequence of the last message that was kept under a TTL, and so has no
+	// targets. The broker sets it.
 	Unaddressed uint64 `json:"unaddressed,omitempty"`
 	// Closed means that the subscription takes no new messages and is removed when it is empty.
 	Closed bool `json:"closed,omitempty"`
@@ -176,7 +178,7 @@ const durableRoutesProperty = "hopwireWays"
 type DurableRoute struct {
 	// Path begins with the subscribers' broker and is never empty.
 	Path []message.BrokerID `json:"path"`
-	// Ruled is RemoteDemand.OwnVirtual for that broker.
+	// Ruled means that the subscribers' broker feeds them itself (RemoteDemand.OwnVirtual).
 	Ruled bool `json:"ruled,omitempty"`
 	// Moved means that the route has led through another peer before. It is not advertised.
 	Moved bool `json:"moved,omitempty"`

@@ -21,13 +21,14 @@ import (
 // asker's connections. A Known without flags says that the broker could not be asked.
 type Inquiry struct {
 	// Via is empty unless the Control is an inquiry. In an Ask it lists the asker and the brokers that
-	// have passed the Ask on. In a Known it is the way back, which ends with the receiver.
+	// have passed the Ask on. In a Known it is the path back, which ends with the receiver.
 	Via []message.BrokerID
 	To  message.BrokerID // the broker that is to answer an Ask
 
-	// Sends, in place of Keys, asks which of a failover client's messages the broker has stored.
-	// The broker first closes that client's connection, if it belongs to User. Seen in the answer
-	// means that it, or one of its peers other than those in Asked, may have had any of the others.
+	// Sends, in place of Keys, asks which of a failover client's messages the broker has stored. The
+	// broker first closes that client's connection, if it belongs to User. Seen in the answer means
+	// that the broker, or a peer of it that is not in Asked, may have had any of the messages that it
+	// has not stored.
 	Sends []ClientSend
 	User  string
 	Asked []message.BrokerID
@@ -39,8 +40,8 @@ type ClientSend struct {
 	ID          message.MessageID
 }
 
-// idConnection marks a ClientSend that stands for an application's id (duplicateWindow). A broker
-// that does not know that answers that it has no such message.
+// idConnection marks a ClientSend that stands for an application's id (duplicateWindow). An older
+// broker answers that it has no such message.
 const idConnection = "hopwire:id"
 
 // SendWithID returns the ClientSend for the two halves of the hash of an application's id. Unless
@@ -131,7 +132,6 @@ func parseInquiry(text string) (q Inquiry, rest string, err error) {
 	}
 }
 
-// inquiryWords begin the lines that may follow a "via".
 var inquiryWords = []string{"to", "asked", "user", "sent"}
 
 func (q *Inquiry) set(word, value string) (valid bool) {

@@ -14,8 +14,8 @@ import (
 // message.
 const AgeLevel = 5
 
-// Publication is what a stored topic message says about its past. The brokers on its way need that
-// to serve the durable subscribers which its origin did not know.
+// Publication says when a stored topic message was published, and which subscribers were known. The
+// brokers on its path need that to serve the durable subscribers which its origin did not know.
 //
 // It is the last entry of the cluster field, and is lost when the targets are changed.
 type Publication struct {

@@ -27,7 +27,7 @@ type Subscription struct {
 	// SeveralQueues marks a wildcard's subscription to a Hopwire peer. Each of its queues may use a
 	// part of the window even while that is full.
 	SeveralQueues bool
-	// As is the local user whose rights limit the deliveries; nil means all rights.
+	// As is the local user whose permissions limit the deliveries; nil means no limit.
 	As *message.Principal
 	// Durable, if not nil, makes this the consumer of the network durable that Info names, and
 	// supplies its metadata.
@@ -166,7 +166,7 @@ type SelectiveFilter interface {
 	Lookup() message.Lookup
 }
 
-// SuppressingFilter is a Filter whose subscription may have suppressed other paths to its consumers.
+// SuppressingFilter is a Filter whose subscription may suppress other paths to its consumers.
 type SuppressingFilter interface {
 	// NoteStranded says that a message which no local consumer wants may not take this path.
 	NoteStranded()
@@ -220,7 +220,7 @@ type Peer struct {
 	Forces bool
 	// OneHop means a Hopwire peer whose consumerTTL is 1; see Subscription.OneHop.
 	OneHop bool
-	// As is the local user whose rights limit the peer's sends; nil means all rights.
+	// As is the local user whose permissions limit the peer's sends; nil means no limit.
 	As *message.Principal
 }
 
@@ -247,10 +247,10 @@ type Replay struct {
 	Delay           time.Duration // replayDelay; 0 is none
 	RateLimit       int           // rateLimit: deliveries per RateDuration; 0 is no limit
 	RateDuration    time.Duration // rateDuration
-	// Awaited is no option. It says that a consumer waits for this Candidate, so its return is not
-	// slowed down like that of a message which nobody takes.
+	// Awaited is not an option of the policy. It says that a consumer waits for this Candidate, so its
+	// return is not slowed down like that of a message which nobody takes.
 	Awaited bool
-	// OwnerHasLeft is no option either. It says that the Candidate is a reply whose requester has been
-	// connected to this broker.
+	// OwnerHasLeft is not an option either. It says that the Candidate is a reply whose requester has
+	// been connected to this broker.
 	OwnerHasLeft bool
 }

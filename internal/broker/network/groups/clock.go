@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// orderTime is a reading of the logical clock. Above network.FirstStamp, it has a tick of the
+// orderTime is a reading of the logical clock. Above network.MinOrderTime, it has a tick of the
 // network clock and then brokerBits of a hash, so that no two brokers assign the same order time.
 type orderTime = int64
 
@@ -26,9 +26,9 @@ func newClock(c *channels.Clock, broker message.BrokerID) clock {
 // next returns an order time that is later than all that this broker has assigned or observed.
 func (c *clock) next() orderTime { return c.timeOf(c.NextTick()) }
 
-func (c *clock) timeOf(t int64) orderTime { return network.FirstStamp + t<<brokerBits + c.hash }
+func (c *clock) timeOf(t int64) orderTime { return network.MinOrderTime + t<<brokerBits + c.hash }
 
 // observe advances the clock to another broker's order time, and reports whether that is valid.
 func (c *clock) observe(s orderTime, isTrusted bool) (valid bool) {
-	return s >= network.FirstStamp && c.ObserveTick((s-network.FirstStamp)>>brokerBits, isTrusted)
+	return s >= network.MinOrderTime && c.ObserveTick((s-network.MinOrderTime)>>brokerBits, isTrusted)
 }

@@ -48,7 +48,7 @@ func (t *Table) Admits(d *dest.Destination, f dest.BlockedForward) bool {
 // awaitsForward reports whether a forward may end the wait of a subscriber.
 func (o *order) awaitsForward(f dest.BlockedForward) bool {
 	m := f.Message
-	if m.Arrival < network.FirstStamp { // no census has reported it
+	if m.Arrival < network.MinOrderTime { // no census has reported it
 		return false
 	}
 	hasAllowance := f.IsFirst && o.bytesOf[f.Peer] < f.MaxExcess

@@ -155,7 +155,7 @@ func (o *order) PlaceOf(e *queue.Entry) queue.Place {
 		return o.lastPlace
 	}
 	p := queue.Place{Group: o.keyOf(e.Message), Stamp: e.Message.Arrival, Seq: e.Seq}
-	if p.Stamp < network.FirstStamp {
+	if p.Stamp < network.MinOrderTime {
 		p.Stamp = o.t.clock.timeOf(int64(message.Position(e.Seq)))
 	}
 	o.lastPlace = p

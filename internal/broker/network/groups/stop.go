@@ -111,7 +111,7 @@ func (o *order) keptGroups() []groupTime {
 		}
 	}
 	if o.scan != nil { // the evacuation was too short for PrepareStop
-		note(noGroup, network.FirstStamp)
+		note(noGroup, network.MinOrderTime)
 	}
 	kept := make([]groupTime, 0, len(oldest))
 	for _, k := range slices.Sorted(maps.Keys(oldest)) {

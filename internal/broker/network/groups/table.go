@@ -175,7 +175,7 @@ func RouteChanged(d *dest.Destination, c *queue.Cursor) {
 
 // WithStamp returns the message that a bridge forwards for an entry, with the entry's order time.
 func WithStamp(d *dest.Destination, e *queue.Entry, m *message.Message) *message.Message {
-	if o := orderOf(d); o != nil && m.Arrival < network.FirstStamp {
+	if o := orderOf(d); o != nil && m.Arrival < network.MinOrderTime {
 		m = m.Clone()
 		m.Arrival = o.PlaceOf(e).Stamp
 	}
