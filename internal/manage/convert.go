@@ -127,7 +127,7 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,
 			FlowControl: r.FlowControl, Working: r.Working, Group: r.Group,
-			Rates: fromRates(r.Rates), Commands: r.Commands, Peer: r.Peer})
+			Rates: fromRates(r.Rates), Commands: NewCommandLines(r.Commands), Peer: r.Peer})
 	}
 	for _, d := range e.Departures {
 		x.Departures = append(x.Departures, Departure{How: string(d.How), Reason: string(d.Reason),

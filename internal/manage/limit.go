@@ -20,7 +20,26 @@ type Limit struct {
 	// FilledBy is the destination with the most messages, if messages are what uses the limit up.
 	FilledBy string `json:"filledBy,omitempty"`
 	// Commands are the command lines in the fix that must be given a broker in a network.
-	Commands []string `json:"commands,omitempty"`
+	Commands *CommandLines `json:"commands,omitempty"`
+}
+
+// CommandLines are held by a pointer, because programs may compare the structs that contain them.
+type CommandLines []string
+
+// NewCommandLines returns nil if there are no lines.
+func NewCommandLines(lines []string) *CommandLines {
+	if len(lines) == 0 {
+		return nil
+	}
+	return new(CommandLines(lines))
+}
+
+// All returns the lines. It may be called on nil.
+func (c *CommandLines) All() []string {
+	if c == nil {
+		return nil
+	}
+	return *c
 }
 
 // The values of Limit.Unit.

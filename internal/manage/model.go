@@ -407,7 +407,7 @@ type ExplanationRow struct {
 	// Fix is the instruction in Remark, if it has one. It is more exact than Releases.
 	Fix string `json:"fix,omitempty"`
 	// Commands are the command lines in Releases that must be given a broker in a network.
-	Commands []string `json:"commands,omitempty"`
+	Commands *CommandLines `json:"commands,omitempty"`
 	// Peer is the broker for which the messages wait, if they wait for a bridge.
 	Peer string `json:"peer,omitempty"`
 	// FlowControl means that the row counts sends which flow control blocks, not accepted messages.

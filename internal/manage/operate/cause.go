@@ -129,7 +129,7 @@ func (d *diagnosis) noteMissingAdvisories() {
 // cause describes the chosen row.
 func (d *diagnosis) cause() *Cause {
 	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases,
-		Commands: d.row.Commands}
+		Commands: d.row.Commands.All()}
 	if d.row.Peer != "" {
 		c.WaitsFor = Wait{For: ForBridge, Subject: d.row.Peer}
 	}

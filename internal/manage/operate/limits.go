@@ -169,7 +169,7 @@ func (r *Reading) judge(row *manage.Limit, t trend, was limitVerdict, now time.T
 			roughly(sinceRefusalMs) + " ago"
 	}
 	row.Advice = &manage.Advice{Text: text, Fix: r.fix()}
-	row.Commands = r.Commands
+	row.Commands = manage.NewCommandLines(r.Commands)
 	// A store also needs space for its log and its indexes.
 	if !r.LargestDest.IsZero() && !r.isFilledByOthers() && r.Backlog >= r.ownBytes()/4 {
 		row.FilledBy = r.LargestDest.String()
@@ -252,7 +252,8 @@ func limitFindings(rows []manage.Limit) (all []Finding) {
 				continue
 			}
 			f := Finding{Severity: l.Severity, Part: kind.Part, Limit: l.Name,
-				Reason: string(kind.Reason), Text: l.Advice.Text, Fix: l.Advice.Fix, Commands: l.Commands}
+				Reason: string(kind.Reason), Text: l.Advice.Text, Fix: l.Advice.Fix,
+				Commands: l.Commands.All()}
 			if l.FilledBy != "" {
 				f.WaitsFor = Wait{For: ForDestination, Subject: l.FilledBy}
 			}

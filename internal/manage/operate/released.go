@@ -39,8 +39,8 @@ func withValues(original *manage.Explanation) *manage.Explanation {
 	for i := range x.Rows {
 		r := &x.Rows[i]
 		r.FlowControl = r.FlowControl || r.Who == "sends blocked by flow control"
-		if len(r.Commands) == 0 {
-			r.Commands = commandsOfReleased(r.Releases)
+		if r.Commands == nil {
+			r.Commands = manage.NewCommandLines(commandsOfReleased(r.Releases))
 		}
 		if r.Fix == "" {
 			_, r.Fix, _ = strings.Cut(r.Remark, "to let messages return to it, ")
