@@ -96,7 +96,7 @@ step(
     await selector.press("Enter");
     await rows(page, 5);
     await press(page, "Move");
-    await page.getByLabel("To queue").fill("work");
+    await page.getByLabel("To queue").fill("work.>");
     await press(page.getByRole("dialog"), "Move");
     await page.getByRole("dialog").getByRole("alert").waitFor();
     await confirm(page, "Move", "Moved 5 messages", { "To queue": "moved" });
