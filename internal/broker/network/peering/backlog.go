@@ -139,7 +139,6 @@ func (b *BacklogCount) add(i int, count int64, arrived time.Duration) {
 	}
 }
 
-// addPending adds the pending messages of a queue, once for all subscriptions of a bridge.
 func (b *BacklogCount) addPending(i int, d *dest.Destination) {
 	if b.counted[i] == d {
 		return

@@ -20,7 +20,7 @@ import (
 // plus the messages that they will finish before the next report takes effect.
 //
 // Consumers that may live for one message need credit even without a competitor. Their broker
-// reports that they are on trial (see package consumer). A pool that begins beside a backlog
+// reports that they are in slow start (see package consumer). A pool that begins beside a backlog
 // assumes so until its first report, and has one credit for each consumer.
 //
 // Credit only decides on which broker a message waits. A report replaces the credit instead of
@@ -39,10 +39,10 @@ const (
 	creditSlack = 40 * time.Millisecond
 	// maxCreditTime limits the time for which credit must last, on a congested link.
 	maxCreditTime = 5 * time.Second
-	// trialCheck is how long after a change of its consumers a pool asks whether they are on trial,
-	// even if it has nothing to forward. By then an idle one that stays has ended its trial.
-	trialCheck = 700 * time.Millisecond
-	// formerTime is how long the path of a pool is kept after its end.
+	// slowStartCheck is how long after a change of its consumers a pool asks whether they are in slow
+	// start, even if it has nothing to forward. By then, an idle consumer that stays has left it.
+	slowStartCheck = 700 * time.Millisecond
+	// formerTime is how long an ended pool stays in destState.former.
 	formerTime = 3 * consumer.Gap
 	// spareCredit lets one message wait on the remote broker, beyond its consumers' prefetch.
 	spareCredit = 1
@@ -59,11 +59,11 @@ type creditPool struct {
 	since  time.Duration         // when the first subscription joined
 
 	// The small fields are together, because a link has a pool for each queue.
-	way       network.Way // from the last offer
-	noWayBack bool        // that offer has forbidden replay; unlike way, it outlasts new consumers
+	rule      network.Way // from the last idle report
+	noReturn  bool        // that report has forbidden replay; unlike rule, it outlasts new consumers
 	contested bool        // see destState.findRivals
-	trial     bool        // all its consumers are on trial
-	checking  bool        // see checkTrialLater
+	slowStart bool        // all its consumers are in slow start
+	checking  bool        // see checkSlowStartLater
 	changed   bool        // its consumers have changed again since
 	querying  bool        // a query is scheduled or unanswered
 	scheduled bool        // it is not sent yet
@@ -80,16 +80,15 @@ type creditPool struct {
 	pause time.Duration
 	trip  time.Duration // the last round-trip time
 
-	offer   *offerState // nil unless forwarded messages wait for an offer
-	idle    int32       // consumers that were idle at the last sweep, and have got nothing since
-	charged int32       // counts all messages, and may wrap around
+	idleReport *idleState // nil unless forwarded messages wait for an idle report
+	idle       int32      // consumers that were idle at the last sweep, and have got nothing since
+	charged    int32      // counts all messages, and may wrap around
 
 	load remoteLoad // see prefer_local.go
 
 	lastGrouped *message.MessageID // the last message of a group, or nil; see older_groups.go
 }
 
-// poolMember is a subscription's cursor in the queue of a pool.
 type poolMember struct {
 	*subscription
 	cursor *queue.Cursor
@@ -120,13 +119,13 @@ func (p *Peering) poolOf(d *dest.Destination, broker message.BrokerID) *creditPo
 		}
 		s := &creditPool{p: p, dest: d, broker: broker, since: p.rt.Mono()}
 		st.churns = st.churns || st.former[broker] != nil // its last consumer there has only just left
-		// The consumers that a spoke's new queue hears of are not new. A summary leads to a hub, which
-		// deals with the trials of its spokes.
+		// The consumers that a spoke's new queue hears of are not new. A summary route leads to a hub,
+		// which handles the slow starts on its spokes itself.
 		isNew := !d.Queue.AwaitsRoutes() && !network.IsBeyond(broker)
 		if isNew {
-			s.trial = d.Queue.Len() > 0 || st.churns || p.consumers.TakesOneAtATime(d)
+			s.slowStart = d.Queue.Len() > 0 || st.churns || p.consumers.TakesOneAtATime(d)
 		}
-		if !s.trial {
+		if !s.slowStart {
 			s.credit = spareCredit
 		}
 		st.pools[broker] = s
@@ -155,7 +154,7 @@ func (p *Peering) endPool(s *creditPool) {
 		return
 	}
 	s.awaitOlderPeer()
-	st.churns = st.churns || s.trial
+	st.churns = st.churns || s.slowStart
 	if st.former == nil {
 		st.former = map[message.BrokerID]*network.Subscription{}
 	}
@@ -177,20 +176,20 @@ func (s *creditPool) updatePrefetch() {
 			s.via = x.sub
 		}
 	}
-	if s.trial { // one message for each consumer, whatever its prefetch
+	if s.slowStart { // one message for each consumer, whatever its prefetch
 		s.credit += consumers - int(s.consumers)
 	} else {
 		s.credit += prefetch - s.prefetch
 	}
 	// A new link advertises its consumers one by one, which is no change.
-	if s.trial || s.p.rt.Mono()-s.since > trialCheck {
-		s.checkTrialLater()
+	if s.slowStart || s.p.rt.Mono()-s.since > slowStartCheck {
+		s.checkSlowStartLater()
 	}
 	s.prefetch = prefetch
 	s.isSettled = false
-	delete(s.p.otherWays, s)
+	delete(s.p.otherRules, s)
 	s.consumers = int32(consumers)
-	if s.trial && s.scheduled { // a new consumer must not wait for the end of a long pause
+	if s.slowStart && s.scheduled { // a new consumer must not wait for the end of a long pause
 		s.scheduled = false
 		s.querying = false
 		s.pause = 0
@@ -200,9 +199,9 @@ func (s *creditPool) updatePrefetch() {
 // Admit implements queue.Pacer.
 func (s *creditPool) Admit() message.Decision {
 	switch {
-	case s.offer != nil && s.offer.spent:
+	case s.idleReport != nil && s.idleReport.spent:
 		return message.RefusedUntilReady(message.RemoteBusy)
-	case !s.isPaced(), s.hasOffer():
+	case !s.isPaced(), s.hasIdleReport():
 		return message.Decision{}
 	}
 	s.queryIfLow()
@@ -224,17 +223,16 @@ func (s *creditPool) Charge(e *queue.Entry) (more bool) {
 	return s.Admit().Outcome == message.Deliver
 }
 
-// charge counts an entry against the offer if that has room for it, and otherwise against the
-// credit.
+// charge counts an entry against the idle report if that has room, or else against the credit.
 func (s *creditPool) charge(e *queue.Entry) {
 	s.charged++
 	s.isSettled = false
 	s.idle = max(0, s.idle-1)
-	if h := s.offer; h != nil {
+	if h := s.idleReport; h != nil {
 		h.sent++
 	}
-	if s.hasOffer() {
-		s.useOffer(e)
+	if s.hasIdleReport() {
+		s.useIdleReport(e)
 	} else {
 		// An unpaced pool is charged too, and no report resets it, so both numbers are bounded.
 		s.credit = max(s.credit-1, -network.MaxRoom)
@@ -247,48 +245,49 @@ func (s *creditPool) isContested() bool {
 	return s.contested
 }
 
-func (s *creditPool) isOnTrial() bool {
+func (s *creditPool) isInSlowStart() bool {
 	st := s.p.state.Get(s.dest)
 	st.update(s.p, s.dest)
-	return s.trial && st.balanced
+	return s.slowStart && st.balanced
 }
 
 // isPaced reports whether messages need credit.
-func (s *creditPool) isPaced() bool { return s.isContested() || s.isOnTrial() }
+func (s *creditPool) isPaced() bool { return s.isContested() || s.isInSlowStart() }
 
-// checkTrialLater finds out about new consumers before a burst comes. Those that stay must get
-// their full share of it. Those that live for one message must not, although they can overlap and
-// so keep a pool alive.
-func (s *creditPool) checkTrialLater() {
+// checkSlowStartLater asks whether new consumers are in slow start, before a burst comes. Those
+// that stay must get their full share of it. Those that live for one message must not, although
+// they can overlap and so keep a pool alive.
+func (s *creditPool) checkSlowStartLater() {
 	if s.checking || network.IsBeyond(s.broker) {
 		s.changed = true
 		return
 	}
 	s.checking = true
 	s.changed = false
-	s.p.rt.After(trialCheck, func() {
+	s.p.rt.After(slowStartCheck, func() {
 		s.checking = false
 		if len(s.subs) == 0 || s.dest.Gone {
 			return
 		}
 		s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
-			if answered && r.Trial != s.trial {
+			if answered && r.Trial != s.slowStart {
 				s.queryLater()
 			}
 		})
 		if s.changed {
-			s.checkTrialLater()
+			s.checkSlowStartLater()
 		}
 	})
 }
 
-// setTrial applies what the consumers' broker has reported.
-func (s *creditPool) setTrial(on bool) {
-	if s.trial == on {
+// setSlowStart records whether the pool's consumers are in slow start, as their broker has
+// reported.
+func (s *creditPool) setSlowStart(on bool) {
+	if s.slowStart == on {
 		return
 	}
 	st := s.p.state.Get(s.dest)
-	s.trial = on
+	s.slowStart = on
 	if st.churns && !on { // see relieves
 		for _, c := range s.dest.Queue.Cursors() {
 			if c.Pacer() != nil {
@@ -313,7 +312,7 @@ func (st *destState) update(p *Peering, d *dest.Destination) {
 // another broker's consumers compete for their messages. Consumers with different selectors are
 // assumed not to compete. No pool is contested if the queue has an exclusive consumer, or a bridge
 // that cannot be balanced, because that bridge would get every message that the others refuse.
-// expected, which may be nil, competes for its successor.
+// expected is a closed consumer that stands for its successor, or nil.
 func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer) {
 	st.exclusive = false
 	st.summarized = false
@@ -343,8 +342,8 @@ func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer
 	for _, s := range st.pools {
 		balanced = balanced && !s.hasDetours()
 		st.summarized = st.summarized || network.IsBeyond(s.broker)
-		if s.way != network.WayBack { // the path or the rights may have changed
-			s.way = network.WayUnknown
+		if s.rule != network.WayBack { // the path or the permissions may have changed
+			s.rule = network.WayUnknown
 		}
 	}
 	st.balanced = balanced
@@ -381,15 +380,15 @@ func (s *creditPool) hasDetours() bool {
 }
 
 // relieves reports whether a route may forward a message that has reached its target broker,
-// although a local consumer wants it. That needs no offer (share.go), which older peers do not
-// make, if the route's consumers joined while the message was already waiting. A message of a group
-// is never forwarded this way, because the later messages of its group will stay here.
+// although a local consumer wants it. That needs no idle report (share.go), which older peers do
+// not send, if the route's consumers joined while the message was already waiting. A message of a
+// group is never forwarded this way, because the later messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	s := n.p.state.Get(d).pools[n.origin()]
 	if s == nil || e.Message.GroupID != "" {
 		return false
 	}
-	// Consumers that live for one message are always new, and must ask by an offer.
+	// Consumers that live for one message are always new, so they must ask by an idle report.
 	alwaysNew := n.p.state.Get(d).churns && n.shares()
 	return !alwaysNew && e.Arrived < s.since && s.isContested()
 }
@@ -424,7 +423,7 @@ func (b brokers) besides(id message.BrokerID) bool {
 // queryIfLow schedules a query once half of the credit is used. An idle queue causes no queries.
 func (s *creditPool) queryIfLow() {
 	full := s.granted
-	if !s.trial {
+	if !s.slowStart {
 		full = max(full, s.prefetch)
 	}
 	if s.credit <= full/2 && !s.isSettled {
@@ -462,11 +461,11 @@ func (s *creditPool) query() {
 		if len(s.subs) == 0 {
 			return
 		}
-		trialEnds := s.trial && !r.Trial
-		if trialEnds && r.PerHour == 0 {
+		slowStartEnds := s.slowStart && !r.Trial
+		if slowStartEnds && r.PerHour == 0 {
 			r.Room++ // a consumer's speed shows only when it gets two messages in a row
 		}
-		s.setTrial(r.Trial)
+		s.setSlowStart(r.Trial)
 		if answered {
 			s.onReport(r, s.p.rt.Mono()-asked)
 		} else {
@@ -496,7 +495,7 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 	rate := float64(r.PerHour)
 	finished := int(rate * creditTime(usual).Hours())
 	credit := r.Room + finished - s.taken
-	if credit > 0 && s.trial { // the next step of the trial may be near
+	if credit > 0 && s.slowStart { // the next step of the slow start may be near
 		s.pause = min(s.pause, minQueryPause)
 	}
 	if credit <= 0 && rate > 0 { // ask again well before the consumers have caught up
@@ -506,12 +505,12 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 	s.setCredit(credit)
 }
 
-// creditTime returns how long credit or an offer must last; see onReport.
+// creditTime returns how long credit or an idle report must last; see onReport.
 func creditTime(trip time.Duration) time.Duration { return min(2*trip+creditSlack, maxCreditTime) }
 
-// setCredit ends a query, and schedules the next at once if the credit is low (invariant 3).
-// The credit can stay low for good, for example if several paths advertise the same prefetch. So
-// the queries end when a report only confirms unused credit, and resume with the next message.
+// setCredit ends a query, and schedules the next at once if the credit is low (invariant 3). The
+// credit can stay low for ever, for example if several paths advertise the same prefetch. So the
+// queries end when a report only confirms unused credit, and resume with the next message.
 func (s *creditPool) setCredit(n int) {
 	s.isSettled = n > 0 && n == s.credit && n == s.granted
 	s.credit = n

@@ -30,7 +30,6 @@ const (
 	relayScan = 64
 )
 
-// queries are the capacity queries in progress.
 type queries struct {
 	lastID uint64
 	sent   map[uint64]sentQuery
@@ -62,8 +61,8 @@ func (p *Peering) ask(via *network.Subscription, q network.CapacityQuery,
 	link := via.Sink.(network.Balancer)
 	p.queries.lastID++
 	q.ID = p.queries.lastID
-	peerMakesNoOffers := q.Offer && !link.Shares()
-	if !q.Fits() || peerMakesNoOffers {
+	peerCannotAnswer := q.Offer && !link.Shares()
+	if !q.Fits() || peerCannotAnswer {
 		done(refusedReport(q), true)
 		return
 	}
@@ -98,7 +97,6 @@ func (p *Peering) Capacity(from network.Peer, q network.CapacityQuery,
 	p.capacity(from.ID, p.ingress.BridgeRights(from.As, from.ID), q, done)
 }
 
-// capacity answers the query of a peer that has these rights.
 func (p *Peering) capacity(from message.BrokerID, rights *access.Rights, q network.CapacityQuery,
 	done func(network.CapacityReport)) {
 	name := message.Destination{Kind: message.Queue, Name: q.Queue}
@@ -142,20 +140,19 @@ func (p *Peering) waitFor(condition func() bool, steps int, f func()) {
 	p.rt.After(settleStep, func() { p.waitFor(condition, steps-1, f) })
 }
 
-// answer reports on this broker's consumers of d, or passes the query on.
 func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.CapacityQuery,
 	report func(network.CapacityReport)) {
 	switch {
 	case d.Gone:
 		report(network.CapacityReport{Room: blindRoom})
 	case q.Broker == p.rt.ID && q.Offer:
-		report(p.localOffer(d, p.hasRival(d, from, q)))
+		report(p.localIdleReport(d, p.hasRival(d, from, q)))
 	case q.Broker == p.rt.ID:
 		r := p.localCapacity(d, p.hasRival(d, from, q))
 		r.Has = q.Message != "" && p.stillHas(d, q.Message)
 		report(r)
 	case q.Broker == p.beyond && q.Offer:
-		p.offerSummary(from, d, report)
+		p.summaryIdleReport(from, d, report)
 	case q.Broker == p.beyond:
 		report(p.summaryCapacity(d))
 	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
@@ -171,7 +168,7 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 			r.Load += waiting
 			o.Room -= waiting
 			o.Idle -= waiting
-			o.Way = min(o.Way, wayThrough(d))
+			o.Way = min(o.Way, ruleOf(d))
 			report(r)
 		})
 	}
@@ -185,8 +182,9 @@ func (p *Peering) hasRival(d *dest.Destination, from message.BrokerID,
 	return q.Hops == 0 && s != nil && slices.ContainsFunc(s.subs, takesAll)
 }
 
-// capacityOf returns what a consumer can take from a broker. A job that ends at a pause leaves no
-// message behind on a broker with a rival, so such a broker need not send more to spare it pauses.
+// capacityOf returns what a consumer can take from a broker. If that broker has a rival consumer,
+// it is not asked for Capacity.ForJob, because a job that ends at a pause leaves no message stuck
+// there.
 func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capacity {
 	k := c.Capacity(d)
 	if hasRival && k.ForJob > 0 {
@@ -198,7 +196,7 @@ func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capaci
 }
 
 // localCapacity returns the room and the rate of a queue's local consumers. Between two consumers
-// there is none, and the next will be on trial.
+// there is no room, and the next consumer will be in slow start.
 //
 // Pending messages normally reduce the room. But a consumer may be starved, because its selector or
 // the message groups exclude all of them, and they must not block the messages that it could take.
@@ -218,8 +216,8 @@ func (p *Peering) localCapacity(d *dest.Destination, hasRival bool) (r network.C
 		r.HidesLoad = r.HidesLoad || c.Info().AckedOnDelivery
 		starved = starved || k.Starved
 	}
-	// The spare message of a busy consumer goes into the prefetch of any other, and would be asked
-	// for again with each report.
+	// The room for a busy consumer's spare message is left out. That message would go into the
+	// prefetch of another consumer, and be asked for again with each report.
 	r.Room -= min(spare, excess)
 	r.Load = heldBy(d)
 	r.HasLoad = true

@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// openChannel offers the connection to surveys, if it is the one-way bridge of a Hopwire broker.
-// The channel of a duplex bridge belongs to package bridge.
+// openChannel makes the connection available to surveys, if it is the one-way bridge of a Hopwire
+// broker. The channel of a duplex bridge belongs to package bridge.
 func (b *Inbound) openChannel() {
 	c := b.conn
 	if c.IsHopwire() && b.isOneWay() && !strings.HasPrefix(string(c.Peer.ID), network.DrainPrefix) {

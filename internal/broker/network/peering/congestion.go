@@ -44,8 +44,8 @@ func (n *subscription) yields(d *dest.Destination, e *queue.Entry, now time.Dura
 	case congestion == network.Uncongested:
 		return false
 	case e.Message.GroupID != "":
-		// A group is no probe, because its messages are not taken back. A claimed entry has already
-		// given its group an owner.
+		// The message of a group is never used as a probe, because it cannot be taken back. A claimed
+		// entry has already given its group an owner.
 		return !e.Held() && n.startsGroup(d, e) && n.bestRival(d, e, now) == freeRival
 	case congestion == network.DueForProbe:
 		return false
@@ -68,7 +68,6 @@ func (n *subscription) startsGroup(d *dest.Destination, e *queue.Entry) bool {
 	return direction == groups.Unowned
 }
 
-// bestRival looks for another subscriber that wants an entry.
 func (n *subscription) bestRival(d *dest.Destination, e *queue.Entry, now time.Duration) rivalry {
 	if d.Queue.ExclusiveOwner() != nil {
 		return noRival
@@ -101,10 +100,10 @@ func (n *subscription) bestRival(d *dest.Destination, e *queue.Entry, now time.D
 func (n *subscription) mayYieldTo(other *subscription, d *dest.Destination, e *queue.Entry) bool {
 	sharesBroker := other.sub.Peer == n.sub.Peer ||
 		other.sub.ConsumersBroker() == n.sub.ConsumersBroker()
-	// A held entry passes for one that has had an offer (share.go). Once it is back in the queue, a
-	// message from a peer may need a real one.
-	mayNeedOffer := e.Held() && len(e.Message.BrokerPath) > 0
-	return !sharesBroker && !mayNeedOffer && other.congestion(d, e.Message) == network.Uncongested
+	// A held entry counts as covered by an idle report (share.go). Once it is back in the queue, a
+	// message from a peer may need a real report.
+	mayNeedReport := e.Held() && len(e.Message.BrokerPath) > 0
+	return !sharesBroker && !mayNeedReport && other.congestion(d, e.Message) == network.Uncongested
 }
 
 // HasFreeRival implements bridge.Local. The message of a group has none, because the peer may have

@@ -68,7 +68,7 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	if n.sub.Routed && !dest.IsFinalRefusal(v) {
 		v = n.decideRouted(k, e, v)
 	}
-	// An offer from the peer's consumers can overrule these two refusals.
+	// An idle report from the peer's consumers can overrule these two refusals.
 	if v.Reason == message.ReplayOff || v.Reason == message.LocalConsumerPresent {
 		v = n.decideShared(d, e, now, v)
 	}
@@ -88,25 +88,26 @@ func (n *subscription) decideRouted(k *candidate, e *queue.Entry,
 	d, to := k.dest, network.Targets(k.m)
 	switch {
 	case k.underway && to[0] == n.origin():
-		// This is the route to its target, which gets shorter with each hop.
+		// This is the route to the message's target, which gets shorter with each hop.
 	case len(to) > 0 && to[0] == n.p.beyond:
 		// A spoke has left the choice to this hub. The message goes back to that spoke only if nobody
-		// else takes it, or on an offer.
+		// else takes it, or on an idle report.
 		if k.underway && (k.LocalConsumer(true) || k.hasRouteOnward() || n.hasReturned(d, k.m)) {
 			return n.decideShared(d, e, k.now, message.RefusedUntilConsumersChange(message.OtherRoute))
 		}
 	case k.underway && k.hasRoute(to[0]):
-		// It is on its way to a target that another route leads to.
+		// The message is on its way to a target that another route leads to.
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
 	case k.LocalConsumer(true) && !n.relieves(d, e):
-		// It has reached its target, or the target is unreachable. A further hop would gain nothing.
+		// The message has reached its target, or the target is unreachable. A further hop would gain
+		// nothing.
 		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	return v
 }
 
 // decideShared reconsiders the refusal of a forwarded message that would have to go back, or that a
-// local consumer or another route wants. Only a consumer that selects the message keeps it, also
+// local consumer or another route wants. Only a consumer that selects the message keeps it, even
 // without selectorAware: a policy that allows replay must not strand what no policy would.
 func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now time.Duration,
 	refusal message.Decision) message.Decision {
@@ -119,7 +120,7 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	if back && d.Policy.Bridge.ForbidsReplay() {
 		return refusal
 	}
-	k := n.candidateOf(d, e, now, onOffer)
+	k := n.candidateOf(d, e, now, onIdleReport)
 	local := k.isWantedHere(true)
 	wanted := local || refusal.Reason == message.OtherRoute
 	v := n.sub.Filter.Decide(k)
@@ -133,24 +134,24 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	}
 	// A group, or the queue of an exclusive consumer, must not be spread over consumers.
 	hasOneOwner := st.exclusive || (m.GroupID != "" && !n.mayGetGroup(d, e))
-	needsOffer := wanted || n.bounces(st, m)
-	way, isDetour := s.way, n.sub.Peer != s.via.Peer
+	needsReport := wanted || n.bounces(st, m)
+	rule, isDetour := s.rule, n.sub.Peer != s.via.Peer
 	if isDetour && !wanted && !s.shortestPathTakes(k) {
-		way = s.wayOver(n.sub)
+		rule = s.ruleOver(n.sub)
 		isDetour = false
 	}
 	switch {
 	case wanted && hasOneOwner:
 		return stays
-	case way == network.WayClosed, back && way == network.WayOnward:
+	case rule == network.WayClosed, back && rule == network.WayOnward:
 		return stays // a broker on the way would not take it
-	case isDetour: // offers are for the shortest path, unless the message may not take that path
+	case isDetour: // idle reports are for the shortest path, unless the message may not take that path
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
-	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its offer
+	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its idle report
 		return v
-	case way == network.WayUnknown: // this refusal and the next make Refused ask for an offer
+	case rule == network.WayUnknown: // this refusal and the next make Refused ask for an idle report
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
-	case needsOffer && !s.hasOfferFor(e):
+	case needsReport && !s.hasIdleReportFor(e):
 		return message.RefusedUntilConsumersChange(message.RemoteBusy)
 	}
 	return v
@@ -167,8 +168,8 @@ func (n *subscription) decideToOwner(d *dest.Destination, e *queue.Entry,
 		return v
 	case !k.mayTakeRoute(n.sub), n.isDetour(k):
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
-	case !n.sub.Routed && s != nil && s.way != network.WayBack && message.Visited(path, n.sub.Peer):
-		// This refusal asks for an offer, which says whether there is a way back.
+	case !n.sub.Routed && s != nil && s.rule != network.WayBack && message.Visited(path, n.sub.Peer):
+		// This refusal asks for an idle report, which says whether messages may return.
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
 	}
 	return n.untilAwaited(d, e, now, v)
@@ -184,7 +185,7 @@ func (n *subscription) consumersMovedHere() bool {
 }
 
 // isUnderway reports whether a message may take this route back without replay, because it has a
-// target. One that came by a summary route may return only to its sender that way.
+// target. A message that came by a summary route may return only to its sender.
 func (n *subscription) isUnderway(m *message.Message) bool {
 	to := network.Targets(m)
 	return len(to) > 0 && (to[0] != n.p.beyond || n.leadsToSender(m))
@@ -226,11 +227,11 @@ func ReplayPolicy(e *policy.Entry) network.Replay {
 type passage uint8
 
 const (
-	sentHere   passage = iota // a client has sent it to this broker, or it is a topic's
-	fromPeer                  // a peer has forwarded it here
-	onOffer                   // it may go back, whatever the local consumers want; see decideShared
-	toOwner                   // it goes to its group's owner, whatever the local consumers want
-	toAnyOwner                // like toOwner, but the question is only whether it could ever go
+	sentHere     passage = iota // a client has sent it to this broker, or it is a topic's
+	fromPeer                    // a peer has forwarded it here
+	onIdleReport                // it may go back, whatever the local consumers want; see decideShared
+	toOwner                     // it goes to its group's owner, whatever the local consumers want
+	toAnyOwner                  // like toOwner, but the question is only whether it could ever go
 )
 
 // candidate is a message as a bridge's filter sees it.
@@ -269,7 +270,7 @@ func (n *subscription) candidateOf(d *dest.Destination, e *queue.Entry, now time
 func (n *subscription) complete(k candidate, e *queue.Entry) *candidate {
 	p, d := n.p, k.dest
 	switch k.kind {
-	case fromPeer, onOffer:
+	case fromPeer, onIdleReport:
 		k.awaited = n.isAwaited(d, e, k.now)
 		k.underway = n.sub.Routed && n.isUnderway(k.m)
 		k.followsOwner = d.Name.IsTemp() && n.sub.Hopwire && !d.Policy.Bridge.ForbidsReplay()
@@ -309,7 +310,7 @@ func (k *candidate) Underway() bool { return k.underway }
 // Replay implements network.Candidate.
 func (k *candidate) Replay() network.Replay {
 	r := ReplayPolicy(k.dest.Policy)
-	r.WhenNoConsumers = r.WhenNoConsumers || k.kind == onOffer || k.followsOwner
+	r.WhenNoConsumers = r.WhenNoConsumers || k.kind == onIdleReport || k.followsOwner
 	r.Awaited = k.awaited
 	r.OwnerHasLeft = k.dest.Temp.OwnerHasLeft
 	return r
@@ -317,7 +318,7 @@ func (k *candidate) Replay() network.Replay {
 
 // LocalConsumer implements network.Candidate.
 func (k *candidate) LocalConsumer(matching bool) bool {
-	return !k.onlyStandbys && k.kind != onOffer && k.isWantedHere(matching)
+	return !k.onlyStandbys && k.kind != onIdleReport && k.isWantedHere(matching)
 }
 
 func (k *candidate) isWantedHere(matching bool) bool {

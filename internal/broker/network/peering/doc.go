@@ -2,6 +2,17 @@
 // decides what to subscribe to. This package connects those subscriptions to queues and topics, and
 // keeps the state that must be stored with the messages. Peering implements bridge.Local.
 //
+// Terms:
+//
+//	route          a bridge's subscription that leads to the consumers on one broker
+//	summary route  a hub's route that stands for the consumers on all its other spokes
+//	pool           a queue's routes to one broker, which share their credit
+//	credit         how many messages a pool may forward until its next capacity report
+//	idle report    a capacity report of free consumers, which can draw forwarded messages
+//	return rule    whether a message may go back to a broker that it has visited
+//	slow start     the time in which a new consumer may be one that lives for one message
+//	claimed        said of an entry that is reserved for a bridge until it is on disk
+//
 //	subscription*.go  a bridge's subscription: what it takes, its window, settling forwards
 //	decide.go         whether a queue's message leaves on a subscription
 //	follow.go         whether such a message could have reached a peer from its origin
@@ -39,14 +50,14 @@
 //	                        TTL_MESSAGE, REPLAY_*, RATE_LIMIT
 //	a path within the TTL   OTHER_ROUTE                       session/ttl.go
 //	its target              OTHER_ROUTE                       decide.go
-//	no offer                REMOTE_BUSY, REMOTE_SILENT        decide.go, share.go
+//	no idle report          REMOTE_BUSY, REMOTE_SILENT        decide.go, share.go
 //	congestion              REMOTE_WINDOW_FULL                congestion.go
 //
 // # Balancing
 //
 // A queue has a creditPool for each remote broker whose consumers advertise a prefetch. A pool is
-// paced while other consumers compete with its own, or while its own are on trial, which means that
-// they may live for one message. A paced pool needs credit for each message (balance.go):
+// paced while other consumers compete with its own, or while its own are in slow start. A paced
+// pool needs credit for each message (balance.go):
 //
 //	unpaced <--> has credit --half is used--> query scheduled --pause--> query sent
 //	                 ^                              ^                       |
@@ -54,20 +65,21 @@
 //	                 +-----------------report, or queryTimeout--------------+
 //
 // Credit is not enough for a message that a peer has forwarded here, if a local consumer or another
-// route wants it. Such a message needs an offer (share.go):
+// route wants it. Such a message needs an idle report (share.go):
 //
-//	no offerState --a message is refused--> polling --a report with room--> has an offer
+//	no idleState ---a message is refused--> polling --a report with room--> has a report
 //	      ^                                  |   ^                              |
 //	      +---------no message waits---------+   +----used up, or replaced------+
 //
 // These invariants hold:
 //
-//  1. A paced pool without credit and without an offer takes no message.
+//  1. A paced pool without credit and without an idle report takes no message.
 //  2. A report replaces the credit, less the messages that its query did not account for. Errors
 //     therefore do not accumulate.
 //  3. A paced pool without credit repeats its query, so it cannot miss that consumers are free.
 //  4. A broker that relays a query subtracts the messages that it still has to send that way.
-//  5. An offer was requested while a message waited for it, and lasts until the next. A message
-//     that a local consumer wants goes back to a broker that it has visited only on such an offer.
-//  6. Credit and offers decide only where a message waits. They never remove a message.
+//  5. An idle report was requested while a message waited for it, and lasts until the next. A
+//     message that a local consumer wants goes back to a broker that it has visited only on such an
+//     idle report.
+//  6. Credit and idle reports decide only where a message waits. They never remove a message.
 package peering

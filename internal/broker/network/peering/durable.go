@@ -19,7 +19,7 @@ import (
 
 // After a crash the subscription resends its window, and also confirmed messages whose deletion was
 // not durable. The peer's duplicate detection (ingress.MinDedupRecords) must cover both, so the
-// latter are limited to maxUnsynced. They are counted off in steps.
+// latter are limited to maxUnsynced. They are counted off in steps of unsyncedStep.
 const (
 	unsyncedStep = 256
 	maxUnsynced  = 3 * unsyncedStep
@@ -112,7 +112,7 @@ func (p *Peering) RemoveNetworkDurable(k network.DurableKey, why string) {
 // SubscriberSeen implements session.Durables.
 func (p *Peering) SubscriberSeen(c *message.ConsumerInfo, peer string) {
 	s := p.dests.FindDurable(c.ClientID, c.SubscriptionName)
-	// The peer advertises a subscription that it hands over as if the subscriber were there.
+	// The peer advertises a subscription that it hands over as if the subscriber were connected there.
 	isClient := !c.NetworkSubscription && !strings.HasSuffix(string(c.ID.Connection), handoverSuffix)
 	if s != nil && isClient && !s.IsShared() && !s.Key.IsProxy() {
 		s.SeenOn = peer
@@ -159,7 +159,7 @@ func (n *subscription) attachDurable(s *dest.Durable) {
 			ForwardAhead: n.sub.ForwardAhead})})
 }
 
-// decideDurable filters an entry again, because the rights and the bridge's settings may have
+// decideDurable filters an entry again, because the permissions and the bridge's settings may have
 // changed since it was stored.
 func (n *subscription) decideDurable(e *queue.Entry, now time.Duration) message.Decision {
 	if !n.rights.Has(access.Read, e.Message.Destination) {

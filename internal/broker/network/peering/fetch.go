@@ -113,5 +113,5 @@ func (f *fetch) mayForward() bool {
 		return true
 	}
 	s, isPooled := c.Pacer().(*creditPool)
-	return isPooled && s.offer != nil && (s.offer.spent || s.offer.missed != noSeq)
+	return isPooled && s.idleReport != nil && (s.idleReport.spent || s.idleReport.missed != noSeq)
 }

@@ -23,7 +23,7 @@ func (p *Peering) Distance(path []message.BrokerID, d message.Destination,
 // OriginReaches implements network.Candidate.
 func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool) {
 	l := k.p.channels.Find(c)
-	// A virtual destination asks as sentHere, about a copy that the origin may have made already.
+	// The kind sentHere may be a virtual destination's copy, which the origin may have made already.
 	if l == nil || k.kind == sentHere || !k.dest.IsPlainQueue() || len(k.m.BrokerPath) == 0 {
 		return false, false
 	}

@@ -23,7 +23,6 @@ func (b *Inbound) Control(cmd *message.ControlCommand) {
 	}
 }
 
-// endpoint implements network.Endpoint.
 type endpoint struct{ *Inbound }
 
 func (b endpoint) Open() bool                      { return b.conn.Opened }

@@ -12,7 +12,7 @@ import (
 
 // A neighbour before 0.6.0 takes no part in censuses. When its consumer closes, the groups of a
 // queue without a lease wait instead until the last forwarded message has left that broker. This
-// file has both sides of that question.
+// file has both sides of that query.
 
 const olderPeerPoll = 50 * time.Millisecond
 

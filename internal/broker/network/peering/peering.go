@@ -97,14 +97,14 @@ type Peering struct {
 	devices    *roaming.Network
 	clients    *roaming.Network
 
-	beyond    message.BrokerID // the target of this broker's summary routes
-	subs      index
-	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
-	lost      []lostBridge            // oldest first
-	queries   queries
-	otherWays map[*creditPool]pathWays // see wayOver
-	handovers int64                    // the number of the last one
-	state     dest.Attachment[destState]
+	beyond     message.BrokerID // the target of this broker's summary routes
+	subs       index
+	inbound    map[*conn.Conn]*Inbound // peers' bridges that have logged in
+	lost       []lostBridge            // oldest first
+	queries    queries
+	otherRules map[*creditPool]pathRules // see ruleOver
+	handovers  int64                     // the number of the last one
+	state      dest.Attachment[destState]
 
 	// A scratch value, reused for every message.
 	candidate candidate
@@ -122,7 +122,7 @@ type destState struct {
 	balanced   bool          // it found that all bridges can be limited
 	summarized bool          // it found a summary route
 	hasChooser bool          // see prefer_local.go
-	churns     bool          // the remote consumers come and go, so new pools begin on trial
+	churns     bool          // the remote consumers come and go, so new pools begin in slow start
 	sweep      *sweep        // the last one
 
 	// former has the paths of the pools that have just ended; see endPool.
@@ -136,9 +136,9 @@ func New(d Deps, c Config) *Peering {
 		channels: d.Channels, devices: d.Devices, clients: d.Clients,
 		beyond: network.Beyond(d.Runtime.ID),
 		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
-		otherWays: map[*creditPool]pathWays{},
-		queries:   queries{sent: map[uint64]sentQuery{}},
-		state:     dest.NewAttachment[destState](d.Dests)}
+		otherRules: map[*creditPool]pathRules{},
+		queries:    queries{sent: map[uint64]sentQuery{}},
+		state:      dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Channels.Distances.Changed.Add(p.distancesChanged)

@@ -54,7 +54,6 @@ type chooser struct {
 	choice   choice        // reused for each entry
 }
 
-// round is the state of the present round.
 type round struct {
 	began    time.Duration
 	awaited  int           // reports
@@ -110,7 +109,6 @@ func (n *subscription) priorityIn(d *dest.Destination) int {
 	return d.Priority(n.sub.Info)
 }
 
-// addChooser gives a queue its chooser, unless it has one.
 func (p *Peering) addChooser(d *dest.Destination) {
 	if st := p.state.Get(d); !st.hasChooser {
 		st.hasChooser = true
@@ -186,7 +184,6 @@ func chooseLocal(ready []*queue.Cursor, e *queue.Entry,
 	return best, false
 }
 
-// isOutranked reports whether a subscriber with a higher priority than c can take an entry.
 func isOutranked(c *queue.Cursor, ready []*queue.Cursor, e *queue.Entry, now time.Duration) bool {
 	for i := 0; ready[i].Priority > c.Priority; i++ {
 		if ready[i].IsAt(e) && ready[i].Wants(e, now) {
@@ -210,7 +207,6 @@ func (h *chooser) routeToTarget(e *queue.Entry, now time.Duration) *queue.Cursor
 	return nil
 }
 
-// compare examines the subscribers that want an entry. local is the result of chooseLocal.
 func (h *chooser) compare(ready []*queue.Cursor, local *queue.Cursor, e *queue.Entry,
 	now time.Duration) *choice {
 	k := &h.choice
@@ -260,8 +256,9 @@ func (h *chooser) compareOthers(k *choice, e *queue.Entry, now time.Duration) {
 			k.startsUntil = max(k.startsUntil, x.StartsUntil())
 			k.hasFast = k.hasFast || x.IsFast(now)
 		}
-		// Nobody waits for consumers whose prefetch is full. Those on trial may soon have more credit.
-		if s, isBridge := c.Pacer().(*creditPool); isBridge && (s.credit > 0 || s.trial) {
+		// Nobody waits for consumers whose prefetch is full. Those in slow start may soon have more
+		// credit.
+		if s, isBridge := c.Pacer().(*creditPool); isBridge && (s.credit > 0 || s.slowStart) {
 			k.brokers = k.brokers.with(s.broker)
 			k.blockedLevel = min(k.blockedLevel, h.levelOf(s))
 		}
@@ -317,7 +314,6 @@ func (h *chooser) beginRound(now time.Duration) {
 	}
 }
 
-// countReport is called for each report of the round that began at the given time.
 func (h *chooser) countReport(began time.Duration) {
 	r := &h.round
 	if r.began != began || h.dest.Gone {
@@ -408,7 +404,7 @@ func (s *creditPool) askLoad(longestTrip time.Duration, done func()) {
 }
 
 // loadIn returns the load in a report. Hopwire 0.6.0 does not state it, so it is derived from the
-// room. The room of consumers on trial only says whether they want a message.
+// room. The room of consumers in slow start only says whether they want a message.
 func (s *creditPool) loadIn(r network.CapacityReport) int {
 	switch {
 	case r.HasLoad:

@@ -13,11 +13,13 @@ import (
 
 // This file keeps a queue's message from going to and fro. Each return to the same broker doubles a
 // delay, up to a minute (package session), and that alone limits the returns. A message skips the
-// delay only for a new reason, which isAwaited names: a route, a change of consumers, or an offer.
-// The other rules here find the cases in which such a reason would come again with each return.
+// delay only for a new reason, which isAwaited names: a route, a change of consumers, or an idle
+// report. The other rules here find the cases in which such a reason would come again with each
+// return.
 
-// refusedPause is how long a message that the local consumers refuse waits before an offer can
-// send it back once more. Its next consumer may refuse it too, although its advisory asks for it.
+// refusedPause is how long a message that the local consumers refuse waits before an idle report
+// can send it back once more. Its next consumer may refuse it too, although its advisory asks for
+// it.
 const refusedPause = time.Second
 
 // maxGroupMoves is how often a message goes to the same broker without the growing delay of a
@@ -35,25 +37,25 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 		return true
 	}
 	s := n.pool(d)
-	if s == nil || !s.hasOfferFor(e) {
+	if s == nil || !s.hasIdleReportFor(e) {
 		return false
 	}
-	if n.sub.Peer != s.via.Peer { // the offer says nothing about a detour
+	if n.sub.Peer != s.via.Peer { // the idle report says nothing about a detour
 		return false
 	}
-	// A busy consumer has room for a spare again as soon as its broker has passed this message on.
-	// That must not keep drawing the message back from its way to an idle consumer.
-	if !s.offer.idle && message.Visits(m.BrokerPath, s.broker) > 1 {
+	// A busy consumer has room for a spare message again as soon as its broker has passed this message
+	// on. That must not keep drawing the message back from its way to an idle consumer.
+	if !s.idleReport.idle && message.Visits(m.BrokerPath, s.broker) > 1 {
 		return false
 	}
 	isWanted := hasLocalConsumer(d, e.Message, e.RedeliveryCount(), true)
-	// A hub may be unable to serve the idle consumer of its offer, and then gives the message to a
-	// busy one. Only the growing delay keeps their spokes from passing it on again at once.
+	// A hub may be unable to serve the idle consumer in its report, and then gives the message to a
+	// busy one. Only the growing delay keeps the spokes from passing it on again at once.
 	if isWanted && network.IsBeyond(s.broker) && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 {
 		return false
 	}
 	// A consumer that waits for a group's earlier message is idle, but may hold this one back. Its
-	// offer would draw the message here again as often as it leaves.
+	// idle report would draw the message here again as often as it leaves.
 	if isWanted && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 && consumerAwaitsGroup(d) {
 		return false
 	}
@@ -116,20 +118,20 @@ func (n *subscription) untilAwaited(d *dest.Destination, e *queue.Entry, now tim
 	return v
 }
 
-// bounces reports whether a message would go straight back although it may be on its way to a third
-// broker. On links with a TTL it does not name its target.
+// bounces reports whether a message would go straight back to its sender, although it may be on its
+// way to a third broker. On links with a TTL, a message does not name its target.
 func (n *subscription) bounces(st *destState, m *message.Message) bool {
 	return len(st.pools) > 1 && m.GroupID == "" && !st.exclusive && n.leadsToSender(m)
 }
 
 // hasReturned reports whether a message has gone back to the peer before, and the peer can ask for
-// it by an offer.
+// it by an idle report.
 func (n *subscription) hasReturned(d *dest.Destination, m *message.Message) bool {
 	s := n.pool(d)
 	if s == nil || !n.shares() || d.Policy.Bridge.ForbidsReplay() {
 		return false
 	}
-	canAsk := s.way == network.WayBack || s.way == network.WayUnknown
+	canAsk := s.rule == network.WayBack || s.rule == network.WayUnknown
 	return canAsk && message.Visits(m.BrokerPath, n.sub.Peer) > 1
 }
 

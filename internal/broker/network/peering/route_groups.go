@@ -41,7 +41,7 @@ func (k *candidate) mayReturn(s *network.Subscription) bool {
 	}
 	// Without routing this is a replay, which each broker on the way may forbid.
 	pool := p.state.Get(d).pools[s.ConsumersBroker()]
-	return !d.Policy.Bridge.ForbidsReplay() && pool != nil && shares(s) && !pool.noWayBack
+	return !d.Policy.Bridge.ForbidsReplay() && pool != nil && shares(s) && !pool.noReturn
 }
 
 // isDetour reports whether a shorter path to the same consumers takes the message. Only links with
@@ -52,8 +52,8 @@ func (n *subscription) isDetour(k *candidate) bool {
 }
 
 // mayGetGroup reports whether the subscription's consumers may ask for a forwarded message of a
-// group. All its later messages follow, so a backlog does not go to and fro each time that it
-// closes.
+// group. All its later messages follow, so they may ask only once, or a backlog would go to and fro
+// each time that the group closes.
 func (n *subscription) mayGetGroup(d *dest.Destination, e *queue.Entry) bool {
 	return message.Visits(e.Message.BrokerPath, n.sub.ConsumersBroker()) <= 1 &&
 		groups.DirectionOf(d, n.sub, e) == groups.Unowned

@@ -18,58 +18,59 @@ import (
 //
 // The credit of balance.go cannot decide that. It is kept for as long as it is unused, and has room
 // for a spare message beside each busy consumer, so two brokers would pass their spares to and fro.
-// A forwarded message therefore leaves a local consumer only on an offer: a capacity report that
-// was requested while the message waited, and that expires with the next. The offer also says
+// A forwarded message therefore leaves a local consumer only on an idle report: a capacity report
+// that was requested while the message waited, and that expires with the next. The report also says
 // whether all brokers on the way let messages go back.
 //
-// An idle consumer's offer is all that a message needs, however often it has been passed on. The
-// delay that grows with each return (package session) is for messages that no consumer is known to
-// wait for.
+// A report of an idle consumer is all that a message needs, however often it has been passed on.
+// The delay that grows with each return (package session) is for messages that no consumer is known
+// to wait for.
 //
 // A broker asks only while it has refused such a message, so consumers that come and go on an empty
 // queue cause no traffic.
 
 const (
-	// deepBacklog is the number of pending messages above which a used-up offer closes the gate.
-	// Otherwise the subscription would refuse the whole backlog after each offer.
+	// deepBacklog is the number of pending messages above which a used-up idle report closes the gate.
+	// Otherwise the subscription would refuse the whole backlog after each report.
 	deepBacklog = 64
 	// stockTime is how much work a distant sender may keep here on purpose, to cover its round trips.
-	// That is no surplus while it is fresh.
+	// Messages that are younger do not count as a surplus.
 	stockTime = time.Second
 	// filterCost, for each pending message, is the least time between two searches of the queue for
-	// the selectors of an offer.
+	// the selectors of an idle report.
 	filterCost = 100 * time.Microsecond
-	// maxOfferSelectors limits the bytes of selectors in an offer.
-	maxOfferSelectors = 16 << 10
+	// maxIdleSelectors limits the bytes of selectors in an idle report.
+	maxIdleSelectors = 16 << 10
 	// noSeq is the sequence of no message.
 	noSeq uint64 = 0
 )
 
-// offerState is the state of a creditPool while it asks for offers.
-type offerState struct {
-	left     int  // of the last offer
-	idle     bool // that offer had an idle consumer
-	only     offerFilter
+// idleState is the state of a creditPool while it asks for idle reports.
+type idleState struct {
+	left     int  // of the last idle report
+	idle     bool // that report had an idle consumer
+	only     idleFilter
 	filterAt time.Duration // see filterCost
 	spent    bool          // see deepBacklog
 
-	missed   uint64 // the lowest sequence that was refused for lack of an offer, or noSeq
-	filtered uint64 // the lowest that was refused by the offer's selectors, or noSeq
+	missed   uint64 // the lowest sequence that was refused for lack of an idle report, or noSeq
+	filtered uint64 // the lowest that was refused by the idle report's selectors, or noSeq
 
 	began    time.Duration
 	lastSent time.Duration
 	sent     int // since the last query
 }
 
-// offerFilter has the selectors to which an offer is limited. The zero value matches everything.
-type offerFilter struct {
+// idleFilter has the selectors to which an idle report is limited. The zero value matches
+// everything.
+type idleFilter struct {
 	text network.Selectors
 	list []*selector.Selector
 }
 
-// newOfferFilter skips invalid selectors.
-func newOfferFilter(text network.Selectors) offerFilter {
-	f := offerFilter{text: text}
+// newIdleFilter parses the selectors of an idle report, and skips invalid ones.
+func newIdleFilter(text network.Selectors) idleFilter {
+	f := idleFilter{text: text}
 	texts, _ := text.Split()
 	for _, t := range texts {
 		if s, err := selector.Parse(t); err == nil {
@@ -79,13 +80,12 @@ func newOfferFilter(text network.Selectors) offerFilter {
 	return f
 }
 
-func (f *offerFilter) matches(e *queue.Entry) bool {
+func (f *idleFilter) matches(e *queue.Entry) bool {
 	return f.text == noSelector || slices.ContainsFunc(f.list, func(s *selector.Selector) bool {
 		return s.Matches(message.View{Message: e.Message, Redelivery: e.RedeliveryCount()})
 	})
 }
 
-// pool returns the pool of the subscription's consumers in a queue, or nil.
 func (n *subscription) pool(d *dest.Destination) *creditPool {
 	if n.sub.Prefetch == 0 {
 		return nil
@@ -93,7 +93,7 @@ func (n *subscription) pool(d *dest.Destination) *creditPool {
 	return n.p.state.Get(d).pools[n.sub.Info.BrokerPath[0]]
 }
 
-// shares reports whether the subscription is in a pool and its peer makes offers.
+// shares reports whether the subscription is in a pool and its peer sends idle reports.
 func (n *subscription) shares() bool { return shares(n.sub) }
 
 func shares(s *network.Subscription) bool {
@@ -101,21 +101,21 @@ func shares(s *network.Subscription) bool {
 	return ok && s.Prefetch > 0 && b.Shares()
 }
 
-// Refused implements queue.Pacer. It asks for an offer if the entry waits for one.
+// Refused implements queue.Pacer. It asks for an idle report if the entry waits for one.
 func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
 	delayed := why == message.ReplayDelay && s.subs[0].shares()
 	if !delayed && why != message.RemoteBusy && why != message.RemoteSilent {
 		return
 	}
-	if s.offer == nil {
-		s.offer = &offerState{began: s.p.rt.Mono(), lastSent: s.p.rt.Mono()}
-		if s.trial { // its consumer may not wait for long
+	if s.idleReport == nil {
+		s.idleReport = &idleState{began: s.p.rt.Mono(), lastSent: s.p.rt.Mono()}
+		if s.slowStart { // its consumer may not wait for long
 			s.pollAfter(0)
 		} else {
 			s.pollLater()
 		}
 	}
-	h := s.offer
+	h := s.idleReport
 	lowest := &h.missed
 	if why != message.RemoteSilent && !h.only.matches(e) {
 		lowest = &h.filtered
@@ -123,55 +123,55 @@ func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
 	*lowest = lowestOf(*lowest, e.Seq)
 }
 
-// shortestPathTakes reports whether a message may leave on the path that the offers are for.
+// shortestPathTakes reports whether a message may leave on the path that the idle reports are for.
 func (s *creditPool) shortestPathTakes(k *candidate) bool {
 	return slices.ContainsFunc(s.subs, func(x poolMember) bool {
 		return x.sub.Peer == s.via.Peer && !dest.IsFinalRefusal(x.sub.Filter.Decide(k))
 	})
 }
 
-// pathWays has creditPool.way for further paths of a pool. Few pools need it.
-type pathWays map[*network.Subscription]network.Way
+// pathRules has the ReturnRule of each further path of a pool. Few pools need it.
+type pathRules map[*network.Subscription]network.Way
 
-// wayOver is creditPool.way for another path than the shortest. It asks for it if necessary.
-func (s *creditPool) wayOver(via *network.Subscription) network.Way {
-	ways := s.p.otherWays[s]
-	if way, isAsked := ways[via]; isAsked {
-		return way
+// ruleOver returns the ReturnRule of a path other than the shortest, and asks for it if necessary.
+func (s *creditPool) ruleOver(via *network.Subscription) network.Way {
+	rules := s.p.otherRules[s]
+	if rule, isAsked := rules[via]; isAsked {
+		return rule
 	}
-	if ways == nil {
-		ways = pathWays{}
-		s.p.otherWays[s] = ways
+	if rules == nil {
+		rules = pathRules{}
+		s.p.otherRules[s] = rules
 	}
-	ways[via] = network.WayUnknown
+	rules[via] = network.WayUnknown
 	q := network.CapacityQuery{Offer: true, Broker: s.broker, Queue: s.dest.Name.Name}
 	s.p.rt.Soon(func() { // The caller is in the middle of a dispatch.
 		s.p.ask(via, q, func(r network.CapacityReport, _ bool) {
 			if r.Offer.Way == network.WayUnknown {
 				s.p.rt.After(maxQueryPause, func() {
-					delete(ways, via)
+					delete(rules, via)
 					s.p.Wake(via.Info.ID)
 				})
 				return
 			}
-			ways[via] = r.Offer.Way
+			rules[via] = r.Offer.Way
 			s.p.Wake(via.Info.ID)
 		})
 	})
 	return network.WayUnknown
 }
 
-func (s *creditPool) hasOffer() bool { return s.offer != nil && s.offer.left > 0 }
+func (s *creditPool) hasIdleReport() bool { return s.idleReport != nil && s.idleReport.left > 0 }
 
-func (s *creditPool) hasOfferFor(e *queue.Entry) bool {
-	return s.hasOffer() && s.offer.only.matches(e)
+func (s *creditPool) hasIdleReportFor(e *queue.Entry) bool {
+	return s.hasIdleReport() && s.idleReport.only.matches(e)
 }
 
 // lowestOf returns the lower of two sequences, either of which may be noSeq.
 func lowestOf(a, b uint64) uint64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
-func (s *creditPool) useOffer(e *queue.Entry) {
-	h := s.offer
+func (s *creditPool) useIdleReport(e *queue.Entry) {
+	h := s.idleReport
 	h.left--
 	for _, c := range s.dest.Consumers {
 		c.PassOver(e.Message, e.RedeliveryCount())
@@ -186,8 +186,8 @@ func (s *creditPool) useOffer(e *queue.Entry) {
 // messages have waited already. Many pools together ask no more often than one.
 func (s *creditPool) pollLater() {
 	now := s.p.rt.Mono()
-	forIdle := (now - s.offer.began) / 8
-	forSpare := (now - s.offer.lastSent) / 2
+	forIdle := (now - s.idleReport.began) / 8
+	forSpare := (now - s.idleReport.lastSent) / 2
 	least := minQueryPause * time.Duration(len(s.p.state.Get(s.dest).pools))
 	pause := max(min(forIdle, forSpare), least)
 	if network.IsBeyond(s.broker) { // the hub hears from all its spokes
@@ -206,25 +206,26 @@ func (s *creditPool) poll() {
 	if len(s.subs) == 0 || s.dest.Gone {
 		return
 	}
-	if !s.needsOffer() {
-		s.offer = nil
+	if !s.needsReport() {
+		s.idleReport = nil
 		s.wake()
 		return
 	}
 	asked := s.p.rt.Mono()
-	s.offer.sent = s.claims() // the query overtakes these, so its report will not count them
+	s.idleReport.sent = s.claims() // the query overtakes these, so its report will not count them
 	s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
-		s.onOffer(r, s.p.rt.Mono()-asked)
+		s.onIdleReport(r, s.p.rt.Mono()-asked)
 		s.pollLater()
 	})
 }
 
-// needsOffer reports whether a pending entry may be waiting for an offer, or about to use one.
-func (s *creditPool) needsOffer() bool {
+// needsReport reports whether a pending entry may be waiting for an idle report, or about to use
+// one.
+func (s *creditPool) needsReport() bool {
 	if s.dest.Queue.Pending() == 0 {
 		return false
 	}
-	h := s.offer
+	h := s.idleReport
 	if h.spent || h.missed != noSeq || h.filtered != noSeq {
 		return true
 	}
@@ -234,15 +235,16 @@ func (s *creditPool) needsOffer() bool {
 	})
 }
 
-// onOffer replaces the offer, and lets the subscriptions see the entries that it may cover.
-func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
+// onIdleReport applies a new idle report, and lets the subscriptions see the entries that it may
+// cover.
+func (s *creditPool) onIdleReport(r network.CapacityReport, trip time.Duration) {
 	if len(s.subs) == 0 || s.dest.Gone {
 		return
 	}
-	h := s.offer
+	h := s.idleReport
 	q := s.dest.Queue
 	now := s.p.rt.Mono()
-	left, only := s.sizeOffer(r, creditTime(trip))
+	left, only := s.sizeIdleReport(r, creditTime(trip))
 	newSelectors := only != h.only.text
 	if newSelectors && only != noSelector && now < h.filterAt { // see filterCost
 		left = 0
@@ -252,19 +254,19 @@ func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
 
 	// Only the refusals whose reason has changed are examined again.
 	from := noSeq
-	if way := r.Offer.Way; way != network.WayUnknown && way != s.way {
+	if rule := r.Offer.Way; rule != network.WayUnknown && rule != s.rule {
 		from = lowestOf(h.missed, h.filtered)
 		h.missed = noSeq
 		h.filtered = noSeq
 		h.spent = false
-		noWayBack := way != network.WayBack
-		movesGroups := s.dest.LeasesGroups() && noWayBack != s.noWayBack // see candidate.mayReturn
-		// The refusals for the old way are in neither sequence.
-		if s.way != network.WayUnknown || movesGroups {
+		noReturn := rule != network.WayBack
+		movesGroups := s.dest.LeasesGroups() && noReturn != s.noReturn // see candidate.mayReturn
+		// The refusals under the old rule are recorded in neither missed nor filtered.
+		if s.rule != network.WayUnknown || movesGroups {
 			q.ConsumersChanged()
 		}
-		s.way = way
-		s.noWayBack = noWayBack
+		s.rule = rule
+		s.noReturn = noReturn
 	}
 	if h.left > 0 {
 		from = lowestOf(from, h.missed)
@@ -274,7 +276,7 @@ func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
 	if h.left > 0 && newSelectors {
 		from = lowestOf(from, h.filtered)
 		h.filtered = noSeq
-		h.only = newOfferFilter(only)
+		h.only = newIdleFilter(only)
 		if only != noSelector {
 			h.filterAt = now + filterCost*time.Duration(q.Pending())
 		}
@@ -287,10 +289,10 @@ func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
 	s.wake()
 }
 
-// sizeOffer returns how many messages may leave on an offer that must last for some time, and the
-// selectors that they must match. Idle consumers always get one. Busy ones get only the messages
-// that the local consumers will not need by then.
-func (s *creditPool) sizeOffer(r network.CapacityReport, lasts time.Duration) (int,
+// sizeIdleReport returns how many messages may leave on an idle report that must last for some
+// time, and the selectors that they must match. Idle consumers always get a message. Busy ones get
+// only the messages that the local consumers will not need by then.
+func (s *creditPool) sizeIdleReport(r network.CapacityReport, lasts time.Duration) (int,
 	network.Selectors) {
 	o := r.Offer
 	if o.Way == network.WayUnknown { // the query was lost, or has not reached the consumers
@@ -327,12 +329,12 @@ func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
 	return n
 }
 
-// localOffer returns the offer of a queue's local consumers. A large prefetch counts as 1, because
-// the consumer that has it may select none of the messages that would come; a fast one is served by
-// its rate.
-func (p *Peering) localOffer(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
+// localIdleReport returns the idle report of a queue's local consumers. A large prefetch counts as
+// 1, because the consumer that has it may select none of the messages that would come; a fast one
+// is served by its rate.
+func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
 	o := &r.Offer
-	o.Way = wayThrough(d)
+	o.Way = ruleOf(d)
 	if d.Queue.Suspended() {
 		return r
 	}
@@ -361,8 +363,8 @@ func (p *Peering) localOffer(d *dest.Destination, hasRival bool) (r network.Capa
 			ofBusy = append(ofBusy, c.Info().Selector)
 		}
 	}
-	// An idle consumer draws a message even from the consumers that wait for it. So it must not ask
-	// for messages that only a busy neighbour selects, or one that does not poll.
+	// An idle consumer draws a message even from the consumers that wait for it. So the report must
+	// not ask for messages that only a busy consumer selects, or one that does not poll.
 	if o.Idle == 0 || slices.Contains(selectors, "") {
 		o.Room += busyRoom
 		selectors = append(selectors, ofBusy...)
@@ -374,14 +376,14 @@ func (p *Peering) localOffer(d *dest.Destination, hasRival bool) (r network.Capa
 	unfiltered := slices.ContainsFunc(selectors, func(s string) bool {
 		return strings.Contains(s, "JMS")
 	})
-	// Pending messages beside a dry consumer show that its selector refuses some that come here.
-	// The route also lets pass what the consumers select that are not part of the offer.
+	// Pending messages beside a dry consumer, which selects none of them, show that the route is wider
+	// than its selector. The route also carries messages for the consumers that are not in the report.
 	needsSelectors := pending > 0 || unfiltered || len(selectors) < len(d.Consumers)
 	oneTakesAll := slices.Contains(selectors, "")
 	if needsSelectors && !oneTakesAll {
 		o.Selectors = network.JoinSelectors(selectors)
 	}
-	if len(o.Selectors) > maxOfferSelectors {
+	if len(o.Selectors) > maxIdleSelectors {
 		o.Selectors = noSelector
 	}
 	return r
@@ -394,8 +396,8 @@ func (p *Peering) isBlocked(c dest.Consumer) bool {
 	return why == message.LinkFull || why == message.Isolated
 }
 
-// wayThrough returns which forwarded messages a queue accepts.
-func wayThrough(d *dest.Destination) network.Way {
+// ruleOf returns the ReturnRule of a queue on this broker.
+func ruleOf(d *dest.Destination) network.Way {
 	if d.Policy.Bridge.ForbidsReplay() {
 		return network.WayOnward
 	}

@@ -10,18 +10,18 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// This file makes a hub's offer for a summary route. The spoke that asks knows nothing of the other
-// spokes, so the hub asks them which have idle consumers, and gives those the next messages. One
-// such sweep serves all spokes that ask at about that time.
+// This file makes a hub's idle report for a summary route. The spoke that asks knows nothing of the
+// other spokes, so the hub asks them which have idle consumers, and gives those the next messages.
+// One such sweep serves all spokes that ask at about that time.
 //
 // A spoke's idle consumers may take only some messages, and the hub cannot see that in its route if
 // a busy consumer there takes all. If only such spokes are idle, each sweep serves one of them in
-// turn, and the offer has its selectors.
+// turn, and the report has its selectors.
 
 const (
 	// sweepCost, for each route that is asked, is the least time between two sweeps of a queue.
 	sweepCost = time.Millisecond
-	// sweepSteps is how many times settleStep an offer waits for the answers.
+	// sweepSteps is how many times settleStep an idle report waits for the answers.
 	sweepSteps = 200
 )
 
@@ -32,20 +32,20 @@ type sweep struct {
 
 	number    int  // counts the queue's sweeps
 	takesAll  bool // an idle consumer has no selector
-	selective []selectiveOffer
+	selective []selectiveReport
 	selectors network.Selectors // of the one that has its turn
 }
 
-// selectiveOffer is the answer of a spoke whose idle consumers all have selectors.
-type selectiveOffer struct {
+// selectiveReport is the idle report of a spoke whose idle consumers all have selectors.
+type selectiveReport struct {
 	pool *creditPool
 	network.Offer
 }
 
-// serveSelective is called when the answers have come.
+// serveSelective gives one of the selective spokes its turn, unless an idle consumer takes all.
 func (w *sweep) serveSelective() {
 	if len(w.selective) > 0 && !w.takesAll {
-		slices.SortFunc(w.selective, func(a, b selectiveOffer) int {
+		slices.SortFunc(w.selective, func(a, b selectiveReport) int {
 			return cmp.Compare(a.pool.broker, b.pool.broker)
 		})
 		o := w.selective[w.number%len(w.selective)]
@@ -55,9 +55,9 @@ func (w *sweep) serveSelective() {
 	w.selective = nil
 }
 
-// offerSummary reports the offer of a summary route to a spoke. The spoke's own consumers do not
-// count, or it would send its surplus to the hub and get it back.
-func (p *Peering) offerSummary(to message.BrokerID, d *dest.Destination,
+// summaryIdleReport sends a spoke the idle report of a summary route. The spoke's own consumers do
+// not count, or it would send its surplus to the hub and get it back.
+func (p *Peering) summaryIdleReport(to message.BrokerID, d *dest.Destination,
 	report func(network.CapacityReport)) {
 	st := p.state.Get(d)
 	if st.sweep == nil || p.rt.Mono() >= st.sweep.next {
@@ -66,7 +66,7 @@ func (p *Peering) offerSummary(to message.BrokerID, d *dest.Destination,
 	w := st.sweep
 	p.waitFor(func() bool { return w.open == 0 }, sweepSteps, func() {
 		w.serveSelective()
-		r := network.CapacityReport{Offer: network.Offer{Way: wayThrough(d), Selectors: w.selectors}}
+		r := network.CapacityReport{Offer: network.Offer{Way: ruleOf(d), Selectors: w.selectors}}
 		for _, c := range d.Queue.Cursors() {
 			s, ok := c.Pacer().(*creditPool)
 			if !ok || s.subs[0].cursor != c || s.via.Peer == to { // each pool counts once
@@ -82,7 +82,7 @@ func (p *Peering) offerSummary(to message.BrokerID, d *dest.Destination,
 	})
 }
 
-// beginSweep asks the routes that may be idle. One without credit has work, and asks by itself.
+// beginSweep asks the routes that may be idle. A route without credit has work, and asks by itself.
 func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 	w := &sweep{next: p.rt.Mono() + minQueryPause}
 	if last := p.state.Get(d).sweep; last != nil {
@@ -107,7 +107,7 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 			o.Idle -= int(s.charged - before) // the messages that the report has not seen
 			if o.Idle > 0 && o.Selectors != noSelector {
 				s.idle = 0
-				w.selective = append(w.selective, selectiveOffer{s, o})
+				w.selective = append(w.selective, selectiveReport{s, o})
 				return
 			}
 			w.takesAll = w.takesAll || o.Idle > 0
@@ -118,16 +118,16 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 }
 
 // setIdle records how many of the pool's consumers are idle, and gives it the next turn if any is.
-func (s *creditPool) setIdle(n int, way network.Way) {
+func (s *creditPool) setIdle(n int, rule network.Way) {
 	s.idle = int32(max(0, n))
 	if s.idle == 0 {
 		return
 	}
 	s.credit = max(s.credit, n)
 	// A message that has visited the spoke would otherwise go to a busy one while the hub asks.
-	opens := way == network.WayBack && s.way != way
+	opens := rule == network.WayBack && s.rule != rule
 	if opens {
-		s.way = way
+		s.rule = rule
 	}
 	for _, x := range s.subs {
 		if opens {

@@ -54,7 +54,6 @@ type subscription struct {
 	topicLost     map[message.Destination]int64 // messages that may not have reached the peer
 }
 
-// cursor is the subscription's position in one queue.
 type cursor struct {
 	dest *dest.Destination
 	*queue.Cursor
@@ -132,7 +131,6 @@ func (p *Peering) windowOf(s *network.Subscription) int {
 	return min(asked, max(least, p.dests.Policies().Find(d).Window(d, asked, false, false)))
 }
 
-// check validates the destination and the rights of the bridge's user.
 func (n *subscription) check() error {
 	if err := dest.CheckName(n.sub.Info.Destination); err != nil {
 		return err

@@ -94,7 +94,7 @@ func (h Hooks) ForwardsStatically(name message.Destination) bool {
 	})
 }
 
-// createForWildcard creates a queue whose backlog a peer offers, if a wildcard consumer here or
+// createForWildcard creates a queue whose backlog waits on a peer, if a wildcard consumer here or
 // further on may want it. Such a consumer has not created the queue itself. The result may be nil.
 func (p *Peering) createForWildcard(name message.Destination,
 	peer *access.Rights) *dest.Destination {

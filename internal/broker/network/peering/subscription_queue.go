@@ -192,7 +192,6 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 	}
 }
 
-// step returns a step of a message that is being traced.
 func (n *subscription) step(kind trace.Kind, d message.Destination) trace.Step {
 	s := trace.Step{Kind: kind, Dest: d, Party: "broker " + n.p.peers.Name(n.sub.Peer)}
 	if info := n.sub.Info; info.SubscriptionName != "" {
