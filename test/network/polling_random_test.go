@@ -7,7 +7,7 @@ import (
 )
 
 // newJobChurn lets a job empty a queue whose messages lie on any brokers. Earlier consumers have
-// left some of them behind, which can move on only by an offer.
+// left some of them behind, which can move on only by an idle report.
 func newJobChurn(seed uint64) *churn {
 	c := &churn{random: rand.New(rand.NewPCG(seed, 4)), hasUngrouped: true}
 	c.settings = c.pick("", " policy.preferLocalConsumers=true") + c.pick("", "", " memory=30000")

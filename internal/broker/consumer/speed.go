@@ -79,9 +79,9 @@ func (c *Consumer) measure(finished int) {
 func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	now := c.m.rt.Mono()
 	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(now),
-		Trial: c.InSlowStart(), Asked: c.request == requested}
+		SlowStart: c.InSlowStart(), Asked: c.request == requested}
 	k.Room = k.Free + 1
-	if k.Trial {
+	if k.SlowStart {
 		k.Excess = int(max(0, c.dispatched-c.slowStart.allowance(now)))
 		// A new consumer gets a second spare message, to make up for the one that a new bridge has not
 		// sent.
@@ -94,7 +94,7 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	if i := c.cursorIndex(d); i >= 0 {
 		found, pagedOut := c.cursors[i].HasPending(capacityScan)
 		k.Dry = !found && !pagedOut
-		if k.Trial && c.cursors[i].AwaitsAnswer() { // that message may be its only one
+		if k.SlowStart && c.cursors[i].AwaitsAnswer() { // that message may be its only one
 			k.Room = 0
 			k.Free = 0
 		}

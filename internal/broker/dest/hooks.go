@@ -152,15 +152,15 @@ type Consumer interface {
 
 // Capacity is what a consumer can work off.
 type Capacity struct {
-	Free    int   // unused prefetch or link credit
-	Room    int   // that, and a spare message so that it need not wait for a bridge
-	Trial   bool  // it may live for one message, and Free and Room allow for that
-	Excess  int   // the messages that it has had beyond what its trial allows
-	ForJob  int   // the part of Room that its trial allows only in case that it is a job
-	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
-	Dry     bool  // it takes none of the pending messages
-	Asked   bool  // its last pull has found nothing, so it wants a message even if it is not Free
-	Starved bool  // it is Dry, and would take a message
+	Free      int   // unused prefetch or link credit
+	Room      int   // that, and a spare message so that it need not wait for a bridge
+	SlowStart bool  // it may live for one message, and Free and Room allow for that
+	Excess    int   // the messages that it has had beyond what its slow start allows
+	ForJob    int   // the part of Room that its slow start allows only in case that it is a job
+	PerHour   int64 // messages that it finishes in an hour of work; 0 if that is not known yet
+	Dry       bool  // it takes none of the pending messages
+	Asked     bool  // its last pull has found nothing, so it wants a message even if it is not Free
+	Starved   bool  // it is Dry, and would take a message
 }
 
 // Bridge is a bridge's subscription. Package peering implements it.

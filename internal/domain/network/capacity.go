@@ -21,14 +21,14 @@ const (
 	level3Prefix = controlPrefix + "3 "
 	queryFormat  = level3Prefix + "capacity? %d %d %q %q"
 	reportFormat = level3Prefix + "capacity %d %d %d"
-	// The endings of a query for an Offer, and of its report.
-	offerQuery  = " offer"
-	offerFormat = " offer %d %d %d %q"
+	// The endings of a query for an IdleReport, and of its report.
+	idleQuery  = " offer"
+	idleFormat = " offer %d %d %d %q"
 	// Further endings, which a broker that does not know them ignores.
 	messageQuery = " has %q"
 	loadFormat   = " load %d"
 	hiddenEnding = " hidden"
-	trialEnding  = " trial"
+	slowEnding   = " trial"
 	hasEnding    = " has"
 )
 
@@ -38,11 +38,11 @@ const (
 //
 //	hopwire/3 capacity? 7 0 "broker-c" "orders.in"
 type CapacityQuery struct {
-	ID     uint64
-	Hops   int // how often it has been passed on
-	Broker message.BrokerID
-	Queue  string
-	Offer  bool // it asks for an Offer, which needs DeviceLevel
+	ID       uint64
+	Hops     int // how often it has been passed on
+	Broker   message.BrokerID
+	Queue    string
+	AsksIdle bool // it asks for an IdleReport, which needs DeviceLevel
 	// Message, if not empty, is the id of a forwarded message of a group; see CapacityReport.Has.
 	Message string
 }
@@ -57,49 +57,49 @@ type CapacityReport struct {
 	Room int
 	// PerHour is how many messages the consumers finish per hour while busy; 0 if that is unknown.
 	PerHour int64
-	Offer   Offer
+	Idle    IdleReport
 	// Load is how many messages the consumers hold or have waiting for them. It is valid with HasLoad,
-	// which is false beside an Offer, for a summary route, and from or through Hopwire 0.6.0.
+	// which is false beside an IdleReport, for a summary route, and from or through Hopwire 0.6.0.
 	Load    int
 	HasLoad bool
 	// HidesLoad means that Load says nothing about the work of some consumer, because its messages
 	// are acknowledged on delivery. It is valid with HasLoad.
 	HidesLoad bool
-	// Trial means that the consumers may all live for one message, so Room applies even if they have
-	// no competitor.
-	Trial bool
+	// SlowStart means that the consumers may all live for one message, so Room applies even if they
+	// have no competitor.
+	SlowStart bool
 	// Has means that CapacityQuery.Message is still there, and will be consumed or sent back.
 	Has bool
 }
 
-// Offer is the part of a CapacityReport that lets a broker pass on the messages that it has got
-// from peers. Its numbers concern the consumers for which no message is pending.
+// IdleReport is the part of a CapacityReport that lets a broker pass on the messages that it has
+// received from peers. Its numbers concern the consumers for which no message is pending.
 //
 //	hopwire/3 capacity 7 2 9000 offer 3 1 2 ""
-type Offer struct {
-	Way       Way
-	Idle      int       // how many of them can take a message now
+type IdleReport struct {
+	Rule      ReturnRule
+	Count     int       // how many of them can take a message now
 	Room      int       // that, and a spare message for each
 	Selectors Selectors // theirs, if they may refuse a message
 }
 
-// Way says which forwarded messages may travel to the broker that made an Offer. Each broker on the
-// way can lower it.
-type Way uint8
+// ReturnRule says which forwarded messages may travel to the broker that sent an IdleReport. Each
+// broker on the path can lower it.
+type ReturnRule uint8
 
-// The ways.
+// The return rules.
 const (
-	WayUnknown Way = iota // the consumers could not be asked
-	WayClosed             // none
-	WayOnward             // those that have visited no broker on the way
-	WayBack               // all
+	ReturnUnknown   ReturnRule = iota // the consumers could not be asked
+	ReturnClosed                      // none
+	ReturnForbidden                   // those that have visited no broker on the path
+	ReturnAllowed                     // all
 )
 
 // Encode returns the text of the ControlCommand.
 func (q CapacityQuery) Encode() string {
 	text := fmt.Sprintf(queryFormat, q.ID, q.Hops, q.Broker, q.Queue)
-	if q.Offer {
-		text += offerQuery
+	if q.AsksIdle {
+		text += idleQuery
 	} else if q.Message != "" {
 		text += fmt.Sprintf(messageQuery, q.Message)
 	}
@@ -112,16 +112,16 @@ func (q CapacityQuery) Fits() bool { return len(q.Encode()) <= maxControlBytes }
 // Encode returns the text of the ControlCommand.
 func (r CapacityReport) Encode() string {
 	text := fmt.Sprintf(reportFormat, r.ID, r.Room, r.PerHour)
-	if o := r.Offer; o.Way != WayUnknown {
-		text += fmt.Sprintf(offerFormat, o.Way, o.Idle, o.Room, o.Selectors)
+	if o := r.Idle; o.Rule != ReturnUnknown {
+		text += fmt.Sprintf(idleFormat, o.Rule, o.Count, o.Room, o.Selectors)
 	} else if r.HasLoad {
 		text += fmt.Sprintf(loadFormat, r.Load)
 		if r.HidesLoad {
 			text += hiddenEnding
 		}
 	}
-	if r.Trial {
-		text += trialEnding
+	if r.SlowStart {
+		text += slowEnding
 	}
 	if r.Has {
 		text += hasEnding
@@ -132,7 +132,7 @@ func (r CapacityReport) Encode() string {
 // ParseCapacityQuery decodes a query, and reports whether text is a valid one.
 func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
 	n, _ := fmt.Sscanf(text, queryFormat+messageQuery, &q.ID, &q.Hops, &q.Broker, &q.Queue, &q.Message)
-	if q.Offer = strings.HasSuffix(text, offerQuery); q.Offer {
+	if q.AsksIdle = strings.HasSuffix(text, idleQuery); q.AsksIdle {
 		q.Message = ""
 	}
 	return q, n >= 4 && q.Hops >= 0
@@ -141,19 +141,19 @@ func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
 // ParseCapacityReport decodes a report, and reports whether text is a valid one.
 func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
 	text, r.Has = strings.CutSuffix(text, hasEnding)
-	text, r.Trial = strings.CutSuffix(text, trialEnding)
+	text, r.SlowStart = strings.CutSuffix(text, slowEnding)
 	text, r.HidesLoad = strings.CutSuffix(text, hiddenEnding)
-	o := &r.Offer
-	n, err := fmt.Sscanf(text, reportFormat+offerFormat, &r.ID, &r.Room, &r.PerHour, &o.Way, &o.Idle,
+	o := &r.Idle
+	n, err := fmt.Sscanf(text, reportFormat+idleFormat, &r.ID, &r.Room, &r.PerHour, &o.Rule, &o.Count,
 		&o.Room, &o.Selectors)
-	if n == 3 { // it has no offer
+	if n == 3 { // it has no IdleReport
 		found, _ := fmt.Sscanf(text, reportFormat+loadFormat, &r.ID, &r.Room, &r.PerHour, &r.Load)
 		r.HasLoad = found == 4
 		r.Load = max(0, clampRoom(r.Load))
 	}
 	r.Room, r.PerHour = clampRoom(r.Room), min(r.PerHour, MaxPerHour)
-	o.Idle, o.Room = clampRoom(o.Idle), clampRoom(o.Room)
-	return r, (err == nil || n == 3) && r.PerHour >= 0 && o.Way <= WayBack
+	o.Count, o.Room = clampRoom(o.Count), clampRoom(o.Room)
+	return r, (err == nil || n == 3) && r.PerHour >= 0 && o.Rule <= ReturnAllowed
 }
 
 func clampRoom(n int) int { return min(max(n, -MaxRoom), MaxRoom) }
@@ -166,7 +166,7 @@ type Balancer interface {
 	// OpenWindow ends the slow start of the subscription's window. During slow start, the subscription
 	// would lose its round-robin turns to other consumers.
 	OpenWindow()
-	// Shares reports whether the peer answers a query for an Offer.
+	// Shares reports whether the peer answers a query for an IdleReport.
 	Shares() bool
 	// Linked reports whether the link still carries queries. It can outlive the subscription.
 	Linked() bool

@@ -16,21 +16,21 @@ func TestCapacityCommandsSurviveEncoding(t *testing.T) {
 // Hopwire 0.6.0 cuts the endings off, and ignores what follows the third number.
 func TestTheLoadOfAReportComesBeforeItsEndings(t *testing.T) {
 	const text = "hopwire/3 capacity 7 -3 9000 load 12 hidden trial has"
-	want := CapacityReport{ID: 7, Room: -3, PerHour: 9000, Load: 12, HasLoad: true, Trial: true,
+	want := CapacityReport{ID: 7, Room: -3, PerHour: 9000, Load: 12, HasLoad: true, SlowStart: true,
 		Has: true, HidesLoad: true}
 	if got, ok := ParseCapacityReport(text); !ok || got != want || want.Encode() != text {
 		t.Errorf("got %+v, %v and %q", got, ok, want.Encode())
 	}
 }
 
-func TestOffersSurviveEncoding(t *testing.T) {
-	q := CapacityQuery{ID: 7, Broker: "b", Queue: "q offer", Offer: true}
-	for _, q.Offer = range []bool{true, false} {
+func TestIdleReportsSurviveEncoding(t *testing.T) {
+	q := CapacityQuery{ID: 7, Broker: "b", Queue: "q offer", AsksIdle: true}
+	for _, q.AsksIdle = range []bool{true, false} {
 		if got, ok := ParseCapacityQuery(q.Encode()); !ok || got != q {
 			t.Errorf("%s became %+v", q.Encode(), got)
 		}
 	}
-	r := CapacityReport{ID: 7, Room: 2, Offer: Offer{Way: WayBack, Idle: 1, Room: -2,
+	r := CapacityReport{ID: 7, Room: 2, Idle: IdleReport{Rule: ReturnAllowed, Count: 1, Room: -2,
 		Selectors: JoinSelectors([]string{"a = 'x y'", "b"})}}
 	if got, ok := ParseCapacityReport(r.Encode()); !ok || got != r {
 		t.Errorf("%s became %+v", r.Encode(), got)

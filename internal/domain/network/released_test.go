@@ -50,13 +50,15 @@ func TestLevel1KeepsItsBytes(t *testing.T) {
 func TestLevel3KeepsItsBytes(t *testing.T) {
 	query := CapacityQuery{ID: 7, Hops: 1, Broker: "c", Queue: "orders"}
 	pinned(t, `hopwire/3 capacity? 7 1 "c" "orders"`, query, ParseCapacityQuery)
-	query.Offer = true
+	query.AsksIdle = true
 	pinned(t, `hopwire/3 capacity? 7 1 "c" "orders" offer`, query, ParseCapacityQuery)
 
 	report := CapacityReport{ID: 7, Room: -3, PerHour: 9000}
 	pinned(t, "hopwire/3 capacity 7 -3 9000", report, ParseCapacityReport)
-	for number, way := range map[string]Way{"1": WayClosed, "2": WayOnward, "3": WayBack} {
-		report.Offer = Offer{Way: way, Idle: 4, Room: 5, Selectors: JoinSelectors([]string{"a=1"})}
+	rules := map[string]ReturnRule{"1": ReturnClosed, "2": ReturnForbidden, "3": ReturnAllowed}
+	for number, rule := range rules {
+		report.Idle = IdleReport{Rule: rule, Count: 4, Room: 5,
+			Selectors: JoinSelectors([]string{"a=1"})}
 		pinned(t, "hopwire/3 capacity 7 -3 9000 offer "+number+` 4 5 "\"a=1\""`, report,
 			ParseCapacityReport)
 	}
@@ -64,9 +66,9 @@ func TestLevel3KeepsItsBytes(t *testing.T) {
 	pinned(t, `hopwire/3 capacity? 7 1 "c" "orders" has "ID:p:1:1:5"`,
 		CapacityQuery{ID: 7, Hops: 1, Broker: "c", Queue: "orders", Message: "ID:p:1:1:5"},
 		ParseCapacityQuery)
-	pinned(t, "hopwire/3 capacity 7 1 0 trial", CapacityReport{ID: 7, Room: 1, Trial: true},
+	pinned(t, "hopwire/3 capacity 7 1 0 trial", CapacityReport{ID: 7, Room: 1, SlowStart: true},
 		ParseCapacityReport)
-	pinned(t, "hopwire/3 capacity 7 0 0 trial has", CapacityReport{ID: 7, Trial: true, Has: true},
+	pinned(t, "hopwire/3 capacity 7 0 0 trial has", CapacityReport{ID: 7, SlowStart: true, Has: true},
 		ParseCapacityReport)
 
 	pinned(t, "hopwire/3 skip? 7\n\"a\"\n\"b\"", SkipQuery{7, []string{"a", "b"}}, ParseSkipQuery)
@@ -174,20 +176,20 @@ func TestInquiriesKeepTheirBytes(t *testing.T) {
 		c, err := ParseControl(text)
 		return c, err == nil
 	}
-	way := []message.BrokerID{"a", "c"}
+	path := []message.BrokerID{"a", "c"}
 	pinned(t, "hopwire/1 ask 7 seen\nvia \"a\"\nvia \"c\"\nto \"b\"\n"+
 		`queue "orders" AAAAAAAAAAAAAAAAAAAAAA`,
 		Control{Kind: Ask, ID: 7, Seen: true, Keys: []InDoubtKey{{Destination: ordersQueue}},
-			Inquiry: Inquiry{Via: way, To: "b"}}, parse)
+			Inquiry: Inquiry{Via: path, To: "b"}}, parse)
 	pinned(t, "hopwire/1 known 7 1\nvia \"a\"\nvia \"c\"",
-		Control{Kind: Known, ID: 7, Known: []bool{true}, Inquiry: Inquiry{Via: way}}, parse)
+		Control{Kind: Known, ID: 7, Known: []bool{true}, Inquiry: Inquiry{Via: path}}, parse)
 	pinned(t, "hopwire/1 known 7 \nvia \"a\"",
-		Control{Kind: Known, ID: 7, Known: []bool{}, Inquiry: Inquiry{Via: way[:1]}}, parse)
+		Control{Kind: Known, ID: 7, Known: []bool{}, Inquiry: Inquiry{Via: path[:1]}}, parse)
 
 	send := ClientSend{Destination: ordersQueue, ID: message.MessageID{Sequence: 3,
 		Producer: message.ProducerID{Connection: "ID:p", Session: 1, Value: 2}}}
 	pinned(t, "hopwire/1 ask 7 seen\nvia \"a\"\nto \"b\"\nasked \"b\"\nuser \"u\"\n"+
 		`sent queue "orders" "ID:p" 1 2 3`,
-		Control{Kind: Ask, ID: 7, Seen: true, Inquiry: Inquiry{Via: way[:1], To: "b", User: "u",
+		Control{Kind: Ask, ID: 7, Seen: true, Inquiry: Inquiry{Via: path[:1], To: "b", User: "u",
 			Asked: []message.BrokerID{"b"}, Sends: []ClientSend{send}}}, parse)
 }

@@ -59,18 +59,18 @@ type creditPool struct {
 	since  time.Duration         // when the first subscription joined
 
 	// The small fields are together, because a link has a pool for each queue.
-	rule      network.Way // from the last idle report
-	noReturn  bool        // that report has forbidden replay; unlike rule, it outlasts new consumers
-	contested bool        // see destState.findRivals
-	slowStart bool        // all its consumers are in slow start
-	checking  bool        // see checkSlowStartLater
-	changed   bool        // its consumers have changed again since
-	querying  bool        // a query is scheduled or unanswered
-	scheduled bool        // it is not sent yet
-	swept     bool        // the query of a hub's sweep is unanswered
-	hidesLoad bool        // see network.CapacityReport.HidesLoad
-	isSettled bool        // see setCredit
-	consumers int32       // the number that the subscriptions advertise
+	rule      network.ReturnRule // from the last idle report
+	noReturn  bool               // it forbade replay; unlike rule, this outlasts new consumers
+	contested bool               // see destState.findRivals
+	slowStart bool               // all its consumers are in slow start
+	checking  bool               // see checkSlowStartLater
+	changed   bool               // its consumers have changed again since
+	querying  bool               // a query is scheduled or unanswered
+	scheduled bool               // it is not sent yet
+	swept     bool               // the query of a hub's sweep is unanswered
+	hidesLoad bool               // see network.CapacityReport.HidesLoad
+	isSettled bool               // see setCredit
+	consumers int32              // the number that the subscriptions advertise
 
 	prefetch int // the sum that the subscriptions advertise
 	credit   int
@@ -270,7 +270,7 @@ func (s *creditPool) checkSlowStartLater() {
 			return
 		}
 		s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
-			if answered && r.Trial != s.slowStart {
+			if answered && r.SlowStart != s.slowStart {
 				s.queryLater()
 			}
 		})
@@ -342,8 +342,8 @@ func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer
 	for _, s := range st.pools {
 		balanced = balanced && !s.hasDetours()
 		st.summarized = st.summarized || network.IsBeyond(s.broker)
-		if s.rule != network.WayBack { // the path or the permissions may have changed
-			s.rule = network.WayUnknown
+		if s.rule != network.ReturnAllowed { // the path or the permissions may have changed
+			s.rule = network.ReturnUnknown
 		}
 	}
 	st.balanced = balanced
@@ -461,11 +461,11 @@ func (s *creditPool) query() {
 		if len(s.subs) == 0 {
 			return
 		}
-		slowStartEnds := s.slowStart && !r.Trial
+		slowStartEnds := s.slowStart && !r.SlowStart
 		if slowStartEnds && r.PerHour == 0 {
 			r.Room++ // a consumer's speed shows only when it gets two messages in a row
 		}
-		s.setSlowStart(r.Trial)
+		s.setSlowStart(r.SlowStart)
 		if answered {
 			s.onReport(r, s.p.rt.Mono()-asked)
 		} else {

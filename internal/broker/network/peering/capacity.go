@@ -61,7 +61,7 @@ func (p *Peering) ask(via *network.Subscription, q network.CapacityQuery,
 	link := via.Sink.(network.Balancer)
 	p.queries.lastID++
 	q.ID = p.queries.lastID
-	peerCannotAnswer := q.Offer && !link.Shares()
+	peerCannotAnswer := q.AsksIdle && !link.Shares()
 	if !q.Fits() || peerCannotAnswer {
 		done(refusedReport(q), true)
 		return
@@ -76,8 +76,8 @@ func (p *Peering) ask(via *network.Subscription, q network.CapacityQuery,
 
 // refusedReport answers a query that must not reach the consumers.
 func refusedReport(q network.CapacityQuery) network.CapacityReport {
-	if q.Offer {
-		return network.CapacityReport{ID: q.ID, Offer: network.Offer{Way: network.WayClosed}}
+	if q.AsksIdle {
+		return network.CapacityReport{ID: q.ID, Idle: network.IdleReport{Rule: network.ReturnClosed}}
 	}
 	return network.CapacityReport{ID: q.ID, Room: blindRoom}
 }
@@ -105,7 +105,7 @@ func (p *Peering) capacity(from message.BrokerID, rights *access.Rights, q netwo
 		done(refusedReport(q))
 		return
 	}
-	if d == nil && q.Offer {
+	if d == nil && q.AsksIdle {
 		d = p.createForWildcard(name, rights)
 	}
 	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil {
@@ -145,30 +145,29 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	switch {
 	case d.Gone:
 		report(network.CapacityReport{Room: blindRoom})
-	case q.Broker == p.rt.ID && q.Offer:
+	case q.Broker == p.rt.ID && q.AsksIdle:
 		report(p.localIdleReport(d, p.hasRival(d, from, q)))
 	case q.Broker == p.rt.ID:
 		r := p.localCapacity(d, p.hasRival(d, from, q))
 		r.Has = q.Message != "" && p.stillHas(d, q.Message)
 		report(r)
-	case q.Broker == p.beyond && q.Offer:
+	case q.Broker == p.beyond && q.AsksIdle:
 		p.summaryIdleReport(from, d, report)
 	case q.Broker == p.beyond:
 		report(p.summaryCapacity(d))
 	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
-		report(network.CapacityReport{Trial: true})
+		report(network.CapacityReport{SlowStart: true})
 	default:
 		s := p.state.Get(d).pools[q.Broker]
 		waiting := s.waiting()
 		q.Hops++
 		s.ask(q, func(r network.CapacityReport, _ bool) {
 			// The messages that wait here will use that room first (invariant 4).
-			o := &r.Offer
 			r.Room -= waiting
 			r.Load += waiting
-			o.Room -= waiting
-			o.Idle -= waiting
-			o.Way = min(o.Way, ruleOf(d))
+			r.Idle.Room -= waiting
+			r.Idle.Count -= waiting
+			r.Idle.Rule = min(r.Idle.Rule, ruleOf(d))
 			report(r)
 		})
 	}
@@ -205,14 +204,14 @@ func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capaci
 func (p *Peering) localCapacity(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
 	starved := false
 	var spare, excess int
-	r.Trial = true
+	r.SlowStart = true
 	for _, c := range d.Consumers {
 		k := capacityOf(c, d, hasRival)
 		r.Room += k.Room
 		spare += k.Room - k.Free
 		excess += k.Excess
 		r.PerHour += k.PerHour
-		r.Trial = r.Trial && k.Trial
+		r.SlowStart = r.SlowStart && k.SlowStart
 		r.HidesLoad = r.HidesLoad || c.Info().AckedOnDelivery
 		starved = starved || k.Starved
 	}

@@ -143,13 +143,13 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	switch {
 	case wanted && hasOneOwner:
 		return stays
-	case rule == network.WayClosed, back && rule == network.WayOnward:
+	case rule == network.ReturnClosed, back && rule == network.ReturnForbidden:
 		return stays // a broker on the way would not take it
 	case isDetour: // idle reports are for the shortest path, unless the message may not take that path
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
 	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its idle report
 		return v
-	case rule == network.WayUnknown: // this refusal and the next make Refused ask for an idle report
+	case rule == network.ReturnUnknown: // this refusal and the next make Refused ask for a report
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
 	case needsReport && !s.hasIdleReportFor(e):
 		return message.RefusedUntilConsumersChange(message.RemoteBusy)
@@ -160,7 +160,7 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 // decideToOwner is the dispatch decision of a subscription that leads to the owner of an entry.
 func (n *subscription) decideToOwner(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
-	path := e.Message.BrokerPath
+	isReplay := !n.sub.Routed && message.Visited(e.Message.BrokerPath, n.sub.Peer)
 	k := n.candidateOf(d, e, now, toOwner)
 	v := n.sub.Filter.Decide(k)
 	switch s := n.pool(d); {
@@ -168,7 +168,7 @@ func (n *subscription) decideToOwner(d *dest.Destination, e *queue.Entry,
 		return v
 	case !k.mayTakeRoute(n.sub), n.isDetour(k):
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
-	case !n.sub.Routed && s != nil && s.rule != network.WayBack && message.Visited(path, n.sub.Peer):
+	case isReplay && s != nil && s.rule != network.ReturnAllowed:
 		// This refusal asks for an idle report, which says whether messages may return.
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
 	}

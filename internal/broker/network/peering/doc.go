@@ -79,7 +79,7 @@
 //  3. A paced pool without credit repeats its query, so it cannot miss that consumers are free.
 //  4. A broker that relays a query subtracts the messages that it still has to send that way.
 //  5. An idle report was requested while a message waited for it, and lasts until the next. A
-//     message that a local consumer wants goes back to a broker that it has visited only on such an
-//     idle report.
+//     message that a local consumer wants goes back to a broker that it has visited only on such a
+//     report.
 //  6. Credit and idle reports decide only where a message waits. They never remove a message.
 package peering

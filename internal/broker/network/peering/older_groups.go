@@ -29,7 +29,7 @@ func (s *creditPool) awaitOlderPeer() {
 	ask = func() {
 		s.ask(network.CapacityQuery{Message: s.lastGrouped.String()},
 			func(r network.CapacityReport, _ bool) {
-				hasSuccessor := s.p.state.Get(s.dest).pools[s.broker] != nil && !r.Trial
+				hasSuccessor := s.p.state.Get(s.dest).pools[s.broker] != nil && !r.SlowStart
 				if r.Has && !hasSuccessor && !s.dest.Gone {
 					s.p.rt.After(olderPeerPoll, ask)
 				} else {

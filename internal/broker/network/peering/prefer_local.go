@@ -409,7 +409,7 @@ func (s *creditPool) loadIn(r network.CapacityReport) int {
 	switch {
 	case r.HasLoad:
 		return r.Load
-	case r.Trial:
+	case r.SlowStart:
 		return max(0, int(s.consumers)-r.Room)
 	}
 	return max(0, s.prefetch+spareCredit*int(s.consumers)-r.Room)

@@ -131,7 +131,7 @@ func (n *subscription) hasReturned(d *dest.Destination, m *message.Message) bool
 	if s == nil || !n.shares() || d.Policy.Bridge.ForbidsReplay() {
 		return false
 	}
-	canAsk := s.rule == network.WayBack || s.rule == network.WayUnknown
+	canAsk := s.rule == network.ReturnAllowed || s.rule == network.ReturnUnknown
 	return canAsk && message.Visits(m.BrokerPath, n.sub.Peer) > 1
 }
 

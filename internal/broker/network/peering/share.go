@@ -131,10 +131,10 @@ func (s *creditPool) shortestPathTakes(k *candidate) bool {
 }
 
 // pathRules has the ReturnRule of each further path of a pool. Few pools need it.
-type pathRules map[*network.Subscription]network.Way
+type pathRules map[*network.Subscription]network.ReturnRule
 
 // ruleOver returns the ReturnRule of a path other than the shortest, and asks for it if necessary.
-func (s *creditPool) ruleOver(via *network.Subscription) network.Way {
+func (s *creditPool) ruleOver(via *network.Subscription) network.ReturnRule {
 	rules := s.p.otherRules[s]
 	if rule, isAsked := rules[via]; isAsked {
 		return rule
@@ -143,22 +143,22 @@ func (s *creditPool) ruleOver(via *network.Subscription) network.Way {
 		rules = pathRules{}
 		s.p.otherRules[s] = rules
 	}
-	rules[via] = network.WayUnknown
-	q := network.CapacityQuery{Offer: true, Broker: s.broker, Queue: s.dest.Name.Name}
+	rules[via] = network.ReturnUnknown
+	q := network.CapacityQuery{AsksIdle: true, Broker: s.broker, Queue: s.dest.Name.Name}
 	s.p.rt.Soon(func() { // The caller is in the middle of a dispatch.
 		s.p.ask(via, q, func(r network.CapacityReport, _ bool) {
-			if r.Offer.Way == network.WayUnknown {
+			if r.Idle.Rule == network.ReturnUnknown {
 				s.p.rt.After(maxQueryPause, func() {
 					delete(rules, via)
 					s.p.Wake(via.Info.ID)
 				})
 				return
 			}
-			rules[via] = r.Offer.Way
+			rules[via] = r.Idle.Rule
 			s.p.Wake(via.Info.ID)
 		})
 	})
-	return network.WayUnknown
+	return network.ReturnUnknown
 }
 
 func (s *creditPool) hasIdleReport() bool { return s.idleReport != nil && s.idleReport.left > 0 }
@@ -213,7 +213,7 @@ func (s *creditPool) poll() {
 	}
 	asked := s.p.rt.Mono()
 	s.idleReport.sent = s.claims() // the query overtakes these, so its report will not count them
-	s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
+	s.ask(network.CapacityQuery{AsksIdle: true}, func(r network.CapacityReport, _ bool) {
 		s.onIdleReport(r, s.p.rt.Mono()-asked)
 		s.pollLater()
 	})
@@ -250,19 +250,19 @@ func (s *creditPool) onIdleReport(r network.CapacityReport, trip time.Duration) 
 		left = 0
 	}
 	h.left = max(0, left-h.sent)
-	h.idle = r.Offer.Idle > 0
+	h.idle = r.Idle.Count > 0
 
 	// Only the refusals whose reason has changed are examined again.
 	from := noSeq
-	if rule := r.Offer.Way; rule != network.WayUnknown && rule != s.rule {
+	if rule := r.Idle.Rule; rule != network.ReturnUnknown && rule != s.rule {
 		from = lowestOf(h.missed, h.filtered)
 		h.missed = noSeq
 		h.filtered = noSeq
 		h.spent = false
-		noReturn := rule != network.WayBack
+		noReturn := rule != network.ReturnAllowed
 		movesGroups := s.dest.LeasesGroups() && noReturn != s.noReturn // see candidate.mayReturn
 		// The refusals under the old rule are recorded in neither missed nor filtered.
-		if s.rule != network.WayUnknown || movesGroups {
+		if s.rule != network.ReturnUnknown || movesGroups {
 			q.ConsumersChanged()
 		}
 		s.rule = rule
@@ -294,13 +294,13 @@ func (s *creditPool) onIdleReport(r network.CapacityReport, trip time.Duration) 
 // only the messages that the local consumers will not need by then.
 func (s *creditPool) sizeIdleReport(r network.CapacityReport, lasts time.Duration) (int,
 	network.Selectors) {
-	o := r.Offer
-	if o.Way == network.WayUnknown { // the query was lost, or has not reached the consumers
+	o := r.Idle
+	if o.Rule == network.ReturnUnknown { // the query was lost, or has not reached the consumers
 		return 0, noSelector
 	}
 	surplus := s.p.surplus(s.dest, lasts)
 	forAll := min(surplus, r.Room+int(float64(r.PerHour)*lasts.Hours()))
-	forDry := max(o.Idle, min(surplus, o.Room))
+	forDry := max(o.Count, min(surplus, o.Room))
 	allDry := r.Room == o.Room
 	if forAll > forDry && !allDry {
 		return forAll, noSelector // the selectors are only those of the dry consumers
@@ -333,8 +333,8 @@ func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
 // 1, because the consumer that has it may select none of the messages that would come; a fast one
 // is served by its rate.
 func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
-	o := &r.Offer
-	o.Way = ruleOf(d)
+	o := &r.Idle
+	o.Rule = ruleOf(d)
 	if d.Queue.Suspended() {
 		return r
 	}
@@ -355,7 +355,7 @@ func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network
 		r.PerHour += k.PerHour
 		switch {
 		case k.Dry && free > 0:
-			o.Idle++
+			o.Count++
 			o.Room += room
 			selectors = append(selectors, c.Info().Selector)
 		case k.Dry:
@@ -365,7 +365,7 @@ func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network
 	}
 	// An idle consumer draws a message even from the consumers that wait for it. So the report must
 	// not ask for messages that only a busy consumer selects, or one that does not poll.
-	if o.Idle == 0 || slices.Contains(selectors, "") {
+	if o.Count == 0 || slices.Contains(selectors, "") {
 		o.Room += busyRoom
 		selectors = append(selectors, ofBusy...)
 	}
@@ -397,9 +397,9 @@ func (p *Peering) isBlocked(c dest.Consumer) bool {
 }
 
 // ruleOf returns the ReturnRule of a queue on this broker.
-func ruleOf(d *dest.Destination) network.Way {
+func ruleOf(d *dest.Destination) network.ReturnRule {
 	if d.Policy.Bridge.ForbidsReplay() {
-		return network.WayOnward
+		return network.ReturnForbidden
 	}
-	return network.WayBack
+	return network.ReturnAllowed
 }

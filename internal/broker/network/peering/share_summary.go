@@ -39,7 +39,7 @@ type sweep struct {
 // selectiveReport is the idle report of a spoke whose idle consumers all have selectors.
 type selectiveReport struct {
 	pool *creditPool
-	network.Offer
+	network.IdleReport
 }
 
 // serveSelective gives one of the selective spokes its turn, unless an idle consumer takes all.
@@ -49,7 +49,7 @@ func (w *sweep) serveSelective() {
 			return cmp.Compare(a.pool.broker, b.pool.broker)
 		})
 		o := w.selective[w.number%len(w.selective)]
-		o.pool.setIdle(o.Idle, o.Way)
+		o.pool.setIdle(o.Count, o.Rule)
 		w.selectors = o.Selectors
 	}
 	w.selective = nil
@@ -66,7 +66,7 @@ func (p *Peering) summaryIdleReport(to message.BrokerID, d *dest.Destination,
 	w := st.sweep
 	p.waitFor(func() bool { return w.open == 0 }, sweepSteps, func() {
 		w.serveSelective()
-		r := network.CapacityReport{Offer: network.Offer{Way: ruleOf(d), Selectors: w.selectors}}
+		r := network.CapacityReport{Idle: network.IdleReport{Rule: ruleOf(d), Selectors: w.selectors}}
 		for _, c := range d.Queue.Cursors() {
 			s, ok := c.Pacer().(*creditPool)
 			if !ok || s.subs[0].cursor != c || s.via.Peer == to { // each pool counts once
@@ -74,7 +74,7 @@ func (p *Peering) summaryIdleReport(to message.BrokerID, d *dest.Destination,
 			}
 			r.Room += min(max(0, s.credit), network.MaxRoom-r.Room)
 			if s.idle > 0 {
-				r.Offer.Idle += max(0, int(s.idle)-s.waiting())
+				r.Idle.Count += max(0, int(s.idle)-s.waiting())
 			}
 		}
 		r.Room -= int(min(d.Queue.Pending(), network.MaxRoom))
@@ -100,32 +100,32 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 		w.next += sweepCost
 		s.swept = true
 		before := s.charged - int32(s.claims())
-		s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
+		s.ask(network.CapacityQuery{AsksIdle: true}, func(r network.CapacityReport, _ bool) {
 			w.open--
 			s.swept = false
-			o := r.Offer
-			o.Idle -= int(s.charged - before) // the messages that the report has not seen
-			if o.Idle > 0 && o.Selectors != noSelector {
+			o := r.Idle
+			o.Count -= int(s.charged - before) // the messages that the report has not seen
+			if o.Count > 0 && o.Selectors != noSelector {
 				s.idle = 0
 				w.selective = append(w.selective, selectiveReport{s, o})
 				return
 			}
-			w.takesAll = w.takesAll || o.Idle > 0
-			s.setIdle(o.Idle, o.Way)
+			w.takesAll = w.takesAll || o.Count > 0
+			s.setIdle(o.Count, o.Rule)
 		})
 	}
 	return w
 }
 
 // setIdle records how many of the pool's consumers are idle, and gives it the next turn if any is.
-func (s *creditPool) setIdle(n int, rule network.Way) {
+func (s *creditPool) setIdle(n int, rule network.ReturnRule) {
 	s.idle = int32(max(0, n))
 	if s.idle == 0 {
 		return
 	}
 	s.credit = max(s.credit, n)
 	// A message that has visited the spoke would otherwise go to a busy one while the hub asks.
-	opens := rule == network.WayBack && s.rule != rule
+	opens := rule == network.ReturnAllowed && s.rule != rule
 	if opens {
 		s.rule = rule
 	}
