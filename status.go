@@ -64,6 +64,8 @@ type (
 	Oldest = manage.Oldest
 	// ExplanationOfWay says why a bridge forwards nothing from the queue.
 	ExplanationOfWay = manage.ExplanationOfWay
+	// CommandLines are the commands that a fix names.
+	CommandLines = manage.CommandLines
 	// Advice is a probable fault and what to do about it.
 	Advice = manage.Advice
 	// Refusal is an access to a destination that was denied to a user.
