@@ -199,7 +199,7 @@ func rightsAreInForce(f *File) []Finding {
 	}
 	return []Finding{{Pos: b.Pos, Text: "broker " + b.Name + " has no authorizationPlugin",
 		Consequence: "every client may read and delete all messages",
-		Fix:         "grant rights to groups; see docs/security/security.md#rights"}}
+		Fix:         "grant rights to groups; see docs/security/security.md#permissions"}}
 }
 
 func peersAreNamed(f *File) []Finding {
