@@ -17,7 +17,7 @@ import (
 // workAsATeamBriefly is the part of workAsATeam that needs few restarts.
 func (o *operator) workAsATeamBriefly() {
 	o.shell(addUser("prod", "old"))
-	o.section("A folder of Hopwire 0.6.0 or earlier")
+	o.section("A directory of Hopwire 0.6.0 or earlier")
 	o.deployFromAStaleFolder()
 	o.section("Roll back")
 	o.expect("  removes user crm\n")
@@ -83,7 +83,7 @@ func (o *operator) turnTheCheckOn() {
 	o.shell("cp -a prod bob;" + addUser("bob", "early") + "hopwire deploy --author bob@desk bob")
 	o.prints(addUser("prod", "old")+"hopwire deploy prod", `warning: overwriting deployment \d+ by`+
 		` bob@desk.*adds user early.*refuseUnseenChanges=true.*removes user early`)
-	o.section("A folder of Hopwire 0.6.0 or earlier")
+	o.section("A directory of Hopwire 0.6.0 or earlier")
 	o.prints("! hopwire deploy bob", "no host was changed, because bob lacks")
 	o.shell("rm -r bob")
 }
@@ -175,12 +175,12 @@ func (o *operator) downgrade() {
 
 func (o *operator) loseTheFolder() {
 	o.shell("hopwire init --update prod; mv prod lost") // the copies may lag behind the last edit
-	o.section("Rebuild a lost folder")
+	o.section("Rebuild a lost directory")
 	o.shell(`for name in shared mq1 mq2 mq3 admin/cluster.properties admin/console-password \
 		applications/password applications/ca.pem; do diff -r lost/$name prod/$name; done`)
 	o.prints("hopwire deploy prod", unchanged)
 	o.prints("! hopwire init --renew prod", "init --new-authority")
-	o.section("If the authority's key is lost too")
+	o.section("If the CA's key is lost too")
 	o.shell(". lost/applications/env.sh; hopwire send team x")
 }
 
@@ -242,7 +242,7 @@ func TestALostFolderIsRebuiltFromHostsWithoutARecord(t *testing.T) {
 	o.installByHand("0.6.0", old)
 	o.await("ssh mq1 sudo hopwire status", "mq2.*RUNNING.*mq3.*RUNNING|mq3.*RUNNING.*mq2.*RUNNING")
 	o.shell("mv prod lost")
-	o.section("Rebuild a lost folder")
+	o.section("Rebuild a lost directory")
 	o.shell("for host in mq1 mq2 mq3; do diff -r -x http-peers.txt lost/$host prod/$host; done")
 	o.prints("hopwire deploy prod", "0 restarted")
 	o.shell(asApplication + "hopwire send greetings hello;" + asAdmin + "hopwire health")
