@@ -81,7 +81,7 @@ func (s *Setup) Bridges() []Bridge { return s.impl.Bridges() }
 func (s *Setup) Routing() (names []string) { return s.impl.Routing() }
 
 // Check returns the warnings that a start would log, one line each. They cover ports that are open
-// to the network without authentication, connectors that never connect or have no rights, and
+// to the network without authentication, connectors that never connect or have no permissions, and
 // messages in the store's directory that a start would delete or not see. Check reads the disk and
 // writes nothing. If it returns an error, Start would fail with the same error.
 func (s *Setup) Check() (warnings []string, err error) { return s.impl.Check() }

@@ -28,8 +28,8 @@ const watchAckBatch = 100
 type Watcher struct{ consumer *Consumer }
 
 // Watcher starts watching d, which may be a pattern or a list, and need not exist. It needs the
-// right to read. The useful option is WithSelector. The error is ErrCannotWatch if the broker has
-// no watchers; nothing has then been sent to it.
+// permission to read. The useful option is WithSelector. The error is ErrCannotWatch if the broker
+// has no watchers; nothing has then been sent to it.
 func (s *Session) Watcher(ctx context.Context, d *Destination, opts ...ConsumerOption,
 ) (*Watcher, error) {
 	k, err := s.newConsumer(d, true, opts)

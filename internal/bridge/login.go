@@ -5,7 +5,7 @@ import (
 )
 
 // LocalLogin logs a bridge in to its own broker, as ActiveMQ does for each new link. It calls done
-// on the loop, now or later. The principal's rights limit the messages that cross the link.
+// on the loop, now or later. The principal's permissions limit the messages that cross the link.
 type LocalLogin func(peer Hello, done func(*message.Principal, error))
 
 // maxHeldCommands limits the commands that a peer may send during the local login. A broker sends

@@ -97,9 +97,10 @@ func TestSendsAreAuthorizedOnlyWithAuthorizer(t *testing.T) {
 			}
 			l.calls = 0
 			e := amy.trySendTx(tx, queueNamed("SECRET"), 1)
-			if (e != nil) != enabled || (l.calls > 0) != enabled || (amy.conn.Rights != nil) != enabled {
-				t.Errorf("transacted %v, authorizer %v: the send returned %v after %d checks; rights: %v",
-					transacted, enabled, e, l.calls, amy.conn.Rights)
+			if (e != nil) != enabled || (l.calls > 0) != enabled ||
+				(amy.conn.Permissions != nil) != enabled {
+				t.Errorf("transacted %v, authorizer %v: the send returned %v after %d checks; permissions: %v",
+					transacted, enabled, e, l.calls, amy.conn.Permissions)
 			}
 		}
 	}
@@ -132,7 +133,7 @@ func TestDeniedSendRollsBackItsTransaction(t *testing.T) {
 	}
 }
 
-func TestReadCreateAndRemoveNeedTheirRights(t *testing.T) {
+func TestReadCreateAndRemoveNeedTheirPermissions(t *testing.T) {
 	_, change := withRules("boss all >", "amy read READ", "amy read NEW", "amy all MINE",
 		"amy read topic://READ", "amy all temp-queue://>")
 	h := startBroker(t, nil, change)
@@ -278,7 +279,7 @@ func TestDurableSubscriptionReceivesOnlyFromReadableTopics(t *testing.T) {
 	}
 }
 
-func TestAdvisoryNeedsReadRightOnItsTopic(t *testing.T) {
+func TestAdvisoryNeedsReadPermissionOnItsTopic(t *testing.T) {
 	l, change := withRules("boss all >", "amy pattern topic://ActiveMQ.Advisory.*",
 		"amy read topic://ActiveMQ.Advisory.Topic")
 	h := startBroker(t, nil, change)
@@ -323,7 +324,7 @@ func TestBridgeReceivesOnlyReadableAdvisories(t *testing.T) {
 	}
 }
 
-func TestBridgeIsLimitedToItsUsersRights(t *testing.T) {
+func TestBridgeIsLimitedToItsUsersPermissions(t *testing.T) {
 	_, change := withRules("boss all >", "net read READ", "net write WRITE", "net pattern *.X",
 		"net read A.X")
 	h := startBroker(t, nil, change)
@@ -416,12 +417,12 @@ func TestLatestDenialsAreKeptAndListedFirst(t *testing.T) {
 	h := startBroker(t, nil, change)
 	amy := h.connect("a", "a", "amy", nil)
 	q := queueNamed("Q")
-	_ = amy.conn.Rights.Check(access.Consume, q)
-	_ = amy.conn.Rights.Check(access.Send, q)
+	_ = amy.conn.Permissions.Check(access.Consume, q)
+	_ = amy.conn.Permissions.Check(access.Send, q)
 	for n := range access.MaxDenials - 2 {
-		_ = amy.conn.Rights.Check(access.Consume, queueNamed(strconv.Itoa(n)))
+		_ = amy.conn.Permissions.Check(access.Consume, queueNamed(strconv.Itoa(n)))
 	}
-	_ = amy.conn.Rights.Check(access.Consume, q) // at the same time as all the others
+	_ = amy.conn.Permissions.Check(access.Consume, q) // at the same time as all the others
 	var logged []string
 	for _, r := range h.explained(q).Refused {
 		logged = append(logged, r.What+" "+strconv.FormatInt(r.Count, 10))
@@ -432,7 +433,7 @@ func TestLatestDenialsAreKeptAndListedFirst(t *testing.T) {
 	if r := h.explained(q).Refused[0]; !slices.Equal(r.Given, []string{"bob"}) || r.NoAuthenticator {
 		t.Errorf("%v have the right, want bob", r.Given)
 	}
-	_ = amy.conn.Rights.Check(access.Create, q)
+	_ = amy.conn.Permissions.Check(access.Create, q)
 	logged = nil
 	for _, r := range h.explained(q).Refused {
 		logged = append(logged, r.What)
@@ -442,7 +443,7 @@ func TestLatestDenialsAreKeptAndListedFirst(t *testing.T) {
 	}
 }
 
-func TestAStatisticsRequestNeedsTheRightToSendToItsReplyTo(t *testing.T) {
+func TestAStatisticsRequestNeedsThePermissionToSendToItsReplyTo(t *testing.T) {
 	_, rules := withRules("eve all own", "eve all ActiveMQ.>", "eve all topic://ActiveMQ.>")
 	h := startBroker(t, nil, func(o *Options) { rules(o); o.Statistics = true })
 	eve := h.connect("e", "e", "eve", nil)

@@ -21,13 +21,13 @@ var (
 
 // startWithAnnsState returns a restarted broker on which Ann has a queue, a durable subscription of
 // client "c" with a retained message, a job and a prepared branch.
-func startWithAnnsState(t *testing.T, evesRights []string) *testBroker {
+func startWithAnnsState(t *testing.T, evesPermissions []string) *testBroker {
 	rules := []string{"ann all >", "ann all topic://>", "eve all temp-queue://>"}
-	for _, right := range evesRights {
-		rules = append(rules, "eve "+right)
+	for _, perm := range evesPermissions {
+		rules = append(rules, "eve "+perm)
 	}
-	_, rights := withRules(rules...)
-	change := withScheduler(rights, func(o *Options) { o.Statistics = true })
+	_, perms := withRules(rules...)
+	change := withScheduler(perms, func(o *Options) { o.Statistics = true })
 	h := startBroker(t, nil, change)
 	ann := &durableClient{testClient: h.connect("a", "c", "ann", nil)}
 	if e := ann.subscribe("s", annsTopic.Name, nil); e != nil {
@@ -213,31 +213,31 @@ var guardedCommands = []guardedCommand{
 		func(eve *testClient) bool { return eve.xaStep(xid(1), message.Begin) == "ok" }},
 }
 
-func TestEachCommandNeedsExactlyItsRights(t *testing.T) {
+func TestEachCommandNeedsExactlyItsPermissions(t *testing.T) {
 	for _, c := range guardedCommands {
 		for lacking := -1; lacking < len(c.needs); lacking++ {
-			rights := slices.Clone(c.needs)
+			perms := slices.Clone(c.needs)
 			if lacking >= 0 {
-				rights = slices.Delete(rights, lacking, lacking+1)
+				perms = slices.Delete(perms, lacking, lacking+1)
 			}
-			eve := startWithAnnsState(t, rights).connect("e", "c", "eve", nil)
+			eve := startWithAnnsState(t, perms).connect("e", "c", "eve", nil)
 			eve.mustDo(&message.DestinationInfo{Destination: evesQueue})
 			if worked := c.try(eve); worked != (lacking < 0) {
-				t.Errorf("%s, with the rights %q: worked %v", c.name, rights, worked)
+				t.Errorf("%s, with the rights %q: worked %v", c.name, perms, worked)
 			}
 		}
 	}
 }
 
 // unguardedCommands only concern what their own connection has opened, or are part of the login.
-// The rights of a peer's ControlCommand are tested with its questions, and those of ConnectionInfo
-// and BrokerInfo with the logins.
+// The permissions of a peer's ControlCommand are tested with its questions, and those of
+// ConnectionInfo and BrokerInfo with the logins.
 var unguardedCommands = strings.Fields(`BrokerInfo ConnectionInfo ConsumerControl ConsumerCredit
 	ControlCommand CredentialCheck KeepAliveInfo MessageAck MessagePull MessageRelease Oversized
 	RemoveInfo SessionInfo ShutdownInfo ConsumerID ProducerID SessionID ConnectionID AddDestination
 	RemoveDestination`)
 
-func TestEveryCommandIsInTheTableOfRights(t *testing.T) {
+func TestEveryCommandIsInTheTableOfPermissions(t *testing.T) {
 	source, err := os.ReadFile("connection.go")
 	cases := regexp.MustCompile(`case \*?message\.(\w+):`).FindAllSubmatch(source, -1)
 	if err != nil || len(cases) < len(unguardedCommands) {
@@ -274,9 +274,9 @@ func TestTheRecordOfABranchsUserEndsWithTheBranch(t *testing.T) {
 	}
 }
 
-func TestTwoUsersWithTheirOwnRightsShareABranch(t *testing.T) {
-	_, rights := withRules("ann all in", "bob all out")
-	h := startBroker(t, nil, rights)
+func TestTwoUsersWithTheirOwnPermissionsShareABranch(t *testing.T) {
+	_, perms := withRules("ann all in", "bob all out")
+	h := startBroker(t, nil, perms)
 	ann, bob := h.connect("a", "a", "ann", nil), h.connect("b", "b", "bob", nil)
 	ann.produce("a", queueNamed("in"), 1)
 	in := ann.consume("a", queueNamed("in"))
@@ -286,7 +286,7 @@ func TestTwoUsersWithTheirOwnRightsShareABranch(t *testing.T) {
 	bob.sendTx(xid(1), queueNamed("out"), 1)
 	ann.xaSteps(xid(1), prepare, "vote 0")
 
-	h = startBroker(t, h.disk.CrashClone(0), rights)
+	h = startBroker(t, h.disk.CrashClone(0), perms)
 	h.connect("e", "e", "eve", nil).xaSteps(xid(1), rollback, "java.lang.SecurityException")
 	h.connect("b", "b", "bob", nil).xaSteps(xid(1), commit2, "ok")
 	h.wantQueueSize(queueNamed("out"), 1)

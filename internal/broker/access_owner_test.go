@@ -13,7 +13,7 @@ import (
 )
 
 // newsRules let Ann and Bob both subscribe to news.*, of which they may read different parts. Amy
-// has Ann's rights, and so has the operator, who may also administer.
+// has Ann's permissions, and so has the operator, who may also administer.
 var newsRules = []string{"boss all topic://>",
 	"ann all topic://ann.>", "ann pattern topic://news.*", "ann read topic://news.all",
 	"ann read topic://news.ann",
@@ -141,7 +141,7 @@ func TestAUserWhoMayReadAllThatASubscriptionKeepsTakesItOver(t *testing.T) {
 	}
 }
 
-func TestRightsThatChangeWhileTheSubscriberIsAway(t *testing.T) {
+func TestPermissionsThatChangeWhileTheSubscriberIsAway(t *testing.T) {
 	withoutAnn := slices.DeleteFunc(slices.Clone(newsRules), func(rule string) bool {
 		return strings.HasPrefix(rule, "ann ")
 	})

@@ -83,7 +83,7 @@ func (c *Connection) SharedSubscription(id network.JMSSubscription) (
 }
 
 func (c *Connection) resumable(sub *dest.Durable) (info message.ConsumerInfo, exists bool) {
-	if sub == nil || !c.conn.Opened || sub.CheckResume(c.conn.Rights) != nil {
+	if sub == nil || !c.conn.Opened || sub.CheckResume(c.conn.Permissions) != nil {
 		return info, false
 	}
 	return message.ConsumerInfo{Destination: sub.Dest.Name, SubscriptionName: sub.Key.Name,
@@ -120,7 +120,7 @@ func (b *Broker) willSender(clientID string, as message.Principal) sessions.Will
 	c.ClientID = clientID
 	c.Info = &message.ConnectionInfo{ClientID: clientID, UserName: as.User}
 	c.Principal = as
-	c.Rights = b.access.For(as, "the will of client "+clientID)
+	c.Permissions = b.access.For(as, "the will of client "+clientID)
 	if isOutdated := b.logins.isOutdated; isOutdated != nil {
 		c.Principal.Outdated = func() bool { return isOutdated(as) }
 	}
@@ -130,7 +130,7 @@ func (b *Broker) willSender(clientID string, as message.Principal) sessions.Will
 // AwaitRetained fetches the retained messages for a subscription that is about to be made; see
 // retained.Table.Await.
 func (c *Connection) AwaitRetained(filters []message.Destination, done func()) (waits bool) {
-	return c.b.retained.Await(filters, c.conn.Rights, done)
+	return c.b.retained.Await(filters, c.conn.Permissions, done)
 }
 
 // OnlyCounts reports whether several acknowledgements like a mean the same as one with their total
@@ -304,7 +304,7 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 			return nil // advisory topics always exist
 		}
 		if !dests.Exists(name) {
-			if err := c.conn.Rights.Check(access.Create, name); err != nil {
+			if err := c.conn.Permissions.Check(access.Create, name); err != nil {
 				return err
 			}
 		}
@@ -313,7 +313,7 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 		}
 		return nil
 	case message.RemoveDestination:
-		if err := c.conn.Rights.Check(access.Delete, name); err != nil {
+		if err := c.conn.Permissions.Check(access.Delete, name); err != nil {
 			return err
 		}
 		d := dests.Find(name)

@@ -265,21 +265,22 @@ func TestVirtualDeadLetterQueueDoesNotLoop(t *testing.T) {
 	}
 }
 
-// patternAuthorizer grants all rights to destinations that overlap a pattern, which is how a
+// patternAuthorizer grants all permissions to destinations that overlap a pattern, which is how a
 // wildcard consumer is authorized.
 type patternAuthorizer string
 
-func (patternAuthorizer) Groups(access.Right, message.Destination) []string { return nil }
-func (patternAuthorizer) Readable(*message.Principal) []message.Destination { return nil }
-func (o patternAuthorizer) May(_ *message.Principal, _ access.Right, d message.Destination) bool {
+func (patternAuthorizer) Groups(access.Permission, message.Destination) []string { return nil }
+func (patternAuthorizer) Readable(*message.Principal) []message.Destination      { return nil }
+func (o patternAuthorizer) May(_ *message.Principal, _ access.Permission,
+	d message.Destination) bool {
 	return policy.Overlap(queueNamed(string(o)), d)
 }
 
-func TestWildcardConsumerQueueNeedsRightsToAllMatches(t *testing.T) {
+func TestWildcardConsumerQueueNeedsPermissionsToAllMatches(t *testing.T) {
 	const group = "Consumer.A.VirtualTopic."
 	for _, c := range []struct {
-		right, consumed string
-		may             bool
+		perm, consumed string
+		may            bool
 	}{
 		{"Public", "*", false}, {"*", ">", false}, {"*.>", ">", false},
 		{"X," + group + "X.*.*.>", "X.>", false},
@@ -287,7 +288,7 @@ func TestWildcardConsumerQueueNeedsRightsToAllMatches(t *testing.T) {
 	} {
 		h := startBroker(t, nil, func(o *Options) {
 			withFanOut(o)
-			o.Authenticator, o.Authorizer = acceptAll{}, patternAuthorizer(group+c.right)
+			o.Authenticator, o.Authorizer = acceptAll{}, patternAuthorizer(group+c.perm)
 		})
 		e := h.connect("g", "g", "u", nil).do(&message.ConsumerInfo{
 			ID:          message.ConsumerID{Connection: "g", Session: 1},

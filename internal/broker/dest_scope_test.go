@@ -22,7 +22,7 @@ func (a *perUser) apply(o *Options) {
 	o.Authenticator = acceptAll{}
 }
 
-func (a *perUser) May(p *message.Principal, _ access.Right, d message.Destination) bool {
+func (a *perUser) May(p *message.Principal, _ access.Permission, d message.Destination) bool {
 	a.calls++
 	return policy.List(a.Readable(p)).Overlaps(d)
 }
@@ -38,7 +38,7 @@ func (a *perUser) Readable(p *message.Principal) []message.Destination {
 	return topics
 }
 
-func (*perUser) Groups(access.Right, message.Destination) []string { return nil }
+func (*perUser) Groups(access.Permission, message.Destination) []string { return nil }
 
 func (*perUser) Confines(p *message.Principal) bool { return p.User != "" }
 
@@ -54,8 +54,8 @@ func (h *testBroker) meter(user string) *durableClient {
 
 func TestACommonWildcardCostsOnlyWhatItsUserMayRead(t *testing.T) {
 	const meters = 100
-	rights := &perUser{}
-	h := startBroker(t, nil, rights.apply)
+	perms := &perUser{}
+	h := startBroker(t, nil, perms.apply)
 	for round := 1; round <= 2; round++ { // the second begins with stored messages
 		var all []*durableClient
 		for i := range meters {
@@ -68,18 +68,18 @@ func TestACommonWildcardCostsOnlyWhatItsUserMayRead(t *testing.T) {
 				t.Fatalf("round %d: meter %d has %d messages", round, i, len(c.delivered))
 			}
 		}
-		if work := int64(rights.calls) + h.b.dests.Stats().Comparisons; work > 20*meters {
+		if work := int64(perms.calls) + h.b.dests.Stats().Comparisons; work > 20*meters {
 			t.Errorf("round %d: %d checks for %d meters", round, work, meters)
 		}
-		rights.calls = 0
-		h = startBroker(t, h.disk.CrashClone(0), rights.apply)
+		perms.calls = 0
+		h = startBroker(t, h.disk.CrashClone(0), perms.apply)
 	}
 }
 
-func TestASharedWildcardAsksOnlyTheReaderOfAMessageForItsRight(t *testing.T) {
+func TestASharedWildcardAsksOnlyTheReaderOfAMessageForItsPermission(t *testing.T) {
 	const meters = 100
-	rights := &perUser{}
-	h := startBroker(t, nil, rights.apply)
+	perms := &perUser{}
+	h := startBroker(t, nil, perms.apply)
 	var all []*testClient
 	for i := range meters {
 		user := fmt.Sprint(i)
@@ -95,12 +95,12 @@ func TestASharedWildcardAsksOnlyTheReaderOfAMessageForItsRight(t *testing.T) {
 			t.Fatalf("meter %d has %d messages", i, len(c.delivered))
 		}
 	}
-	if rights.calls > 20*meters {
-		t.Errorf("%d checks for %d meters", rights.calls, meters)
+	if perms.calls > 20*meters {
+		t.Errorf("%d checks for %d meters", perms.calls, meters)
 	}
 }
 
-func TestANewRightWidensTheScopeOfWildcards(t *testing.T) {
+func TestANewPermissionWidensTheScopeOfWildcards(t *testing.T) {
 	h := startBroker(t, nil, (&perUser{}).apply)
 	h.meter("away").leave()
 	plain := h.connect("plain", "plain", "plain", nil)

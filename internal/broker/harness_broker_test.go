@@ -247,28 +247,29 @@ func withInactiveGC(change func(*Options, *policy.Entry)) func(*Options) {
 	}
 }
 
-// testAuthorizer grants the rights in rules, each "user right destination". The right "pattern"
-// allows a consumer of exactly that wildcard.
+// testAuthorizer grants the permissions in rules, each "user permission destination". The
+// permission "pattern" allows a consumer of exactly that wildcard.
 type testAuthorizer struct {
 	rules []string
 	calls int
 }
 
-func (l *testAuthorizer) May(p *message.Principal, r access.Right, d message.Destination) bool {
+func (l *testAuthorizer) May(p *message.Principal, r access.Permission,
+	d message.Destination) bool {
 	l.calls++
-	right := [...]string{access.Read: "read", access.Write: "write", access.Admin: "admin"}[r]
+	perm := [...]string{access.Read: "read", access.Write: "write", access.Admin: "admin"}[r]
 	return slices.ContainsFunc(l.rules, func(s string) bool {
 		f := strings.Fields(s)
 		to, _ := message.ParseDestination(f[2], message.Queue)
 		if d.IsPattern() && f[1] == "pattern" {
 			return f[0] == p.User && d == to
 		}
-		return f[0] == p.User && (f[1] == right || f[1] == "all") && policy.Matches(to, d)
+		return f[0] == p.User && (f[1] == perm || f[1] == "all") && policy.Matches(to, d)
 	})
 }
 
 // Groups treats each user as a group of the same name.
-func (l *testAuthorizer) Groups(r access.Right, d message.Destination) (out []string) {
+func (l *testAuthorizer) Groups(r access.Permission, d message.Destination) (out []string) {
 	for _, s := range l.rules {
 		user := strings.Fields(s)[0]
 		if l.May(&message.Principal{User: user}, r, d) && !slices.Contains(out, user) {

@@ -59,7 +59,7 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 	}
 	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
 	if !c.isOperator(info) { // an operator has nil, which permits everything
-		cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
+		cn.Permissions = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
 	}
 	b.conns.Add(cn)
 	b.connections[cn] = c

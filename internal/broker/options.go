@@ -153,7 +153,7 @@ type (
 	TempStorage = dest.TempStorage
 	// Authenticator checks credentials; see access.Authenticator.
 	Authenticator = access.Authenticator
-	// Authorizer grants rights; see access.Authorizer.
+	// Authorizer grants permissions; see access.Authorizer.
 	Authorizer = access.Authorizer
 	// Outbox takes a connection's output; see conn.Outbox.
 	Outbox = conn.Outbox

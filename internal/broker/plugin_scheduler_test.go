@@ -550,7 +550,7 @@ func TestABrowseWaitsForSpaceAtItsReplyQueue(t *testing.T) {
 	}
 }
 
-func TestTheSchedulerGivesNoRightsThatAUserLacks(t *testing.T) {
+func TestTheSchedulerGivesNoPermissionsThatAUserLacks(t *testing.T) {
 	_, rules := withRules("root all >", "root all topic://>", "eve all own", "eve all topic://reply",
 		"eve all topic://ActiveMQ.>", "guest all own")
 	h := startBroker(t, nil, withScheduler(rules))

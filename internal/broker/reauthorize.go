@@ -6,11 +6,11 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// ReplaceAuthorizer changes the rights of a broker that has an authorizer. All further checks use
-// the new one. narrowed says that some user may have lost the right to read some destination.
+// ReplaceAuthorizer changes the permissions of a broker that has an authorizer. All further checks
+// use the new one. narrowed says that a user may have lost the permission to read a destination.
 //
-// A consumer is checked only when it subscribes, so a connection that has lost a right to read is
-// closed. So are the bridges of peers, whose subscriptions belong to no connection.
+// A consumer is checked only when it subscribes, so a connection that has lost a permission to read
+// is closed. So are the bridges of peers, whose subscriptions belong to no connection.
 func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 	b.access.Replace(a)
 	b.dests.UpdateScopes()
@@ -19,7 +19,7 @@ func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 		b.consumers.UpdateScopes(c)
 	}
 	for _, c := range slices.Clone(b.conns.All()) {
-		if lost := c.Rights.Refresh(); narrowed && (lost || c.IsBridge) {
+		if lost := c.Permissions.Refresh(); narrowed && (lost || c.IsBridge) {
 			c.CloseFor(message.AccessDenied, "rights to read were withdrawn")
 		}
 	}

@@ -73,10 +73,10 @@ func TestALimitOfZeroAllowsNoTransaction(t *testing.T) {
 }
 
 func TestScopeByUserHidesABranchFromOthersAlsoAfterARestart(t *testing.T) {
-	_, rights := withRules("ann all q", "bob all q")
+	_, perms := withRules("ann all q", "bob all q")
 	for name, security := range map[string]func(*Options){
 		"logins alone": func(o *Options) { o.Authenticator = acceptAll{} },
-		"equal rights": rights,
+		"equal rights": perms,
 	} {
 		t.Run(name, func(t *testing.T) {
 			scoped := func(o *Options) {

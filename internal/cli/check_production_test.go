@@ -181,7 +181,7 @@ func TestTheChecklistFindsAPasswordThatIsWrittenWithEscapes(t *testing.T) {
 	}
 }
 
-func TestTheChecklistReadsTheRightsInADirectory(t *testing.T) {
+func TestTheChecklistReadsThePermissionsInADirectory(t *testing.T) {
 	t.Parallel()
 	for url, want := range map[string]string{
 		"ldap://b":  "encryption secrets",

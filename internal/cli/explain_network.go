@@ -84,7 +84,7 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*target.Broker,
 }
 
 // askDirectly completes the answer of a broker whose cause is on a broker that it cannot ask. That
-// one may run on this machine, where the user has the right to ask it.
+// one may run on this machine, where the user has the permission to ask it.
 func (c *explainCommand) askDirectly(ctx context.Context, asked *target.Broker, x *operate.Location,
 ) *operate.Location {
 	if asked.URL != "" {

@@ -9,7 +9,7 @@ import (
 	"hopwire/test/kit/need"
 )
 
-const rights = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>` +
+const perms = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>` +
 	`<authenticationUser username="boss" password="b" groups="admins"/>` +
 	`</users></simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap>` +
 	`<authorizationEntries>` +
@@ -23,7 +23,7 @@ const rights = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users
 // A consumer that was refused has made no queue.
 func TestARefusedConsumerReportsOnlyTheRefusal(t *testing.T) {
 	t.Parallel()
-	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Plugins: rights})
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Plugins: perms})
 	out, code := play(t, "consumer", "LOCAL.X", "--brokerUrl", b.URL(), "--wait", "100ms")
 	if code != exitFailed || !strings.Contains(out, "is not authorized") ||
 		strings.Contains(out, "did not exist") {

@@ -81,7 +81,7 @@ func (s slaves) api(status int, pattern, user, path, body string) {
 	})
 }
 
-func TestASlaveAnswersForItsMasterWithTheSameRights(t *testing.T) {
+func TestASlaveAnswersForItsMasterWithTheSamePermissions(t *testing.T) {
 	need.Slow(t)
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	group := newGroupWith(t, `securityToken="`+groupToken+`"`)

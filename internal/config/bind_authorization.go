@@ -41,7 +41,7 @@ func (b *builder) authorization(n *bean, jaas bool) *Authorization {
 		b.Problem(n.pos, "<authorizationPlugin> has no <map>").Fix("add <map> with an <authorizationMap>")
 	}
 	if m != nil && strings.HasSuffix(m.el.Name, "DAPAuthorizationMap") {
-		return &Authorization{Pos: n.pos, LDAP: b.ldapRights(m, jaas)}
+		return &Authorization{Pos: n.pos, LDAP: b.ldapPermissions(m, jaas)}
 	}
 	if m == nil || m.el.Name != "authorizationMap" {
 		return nil
@@ -53,19 +53,19 @@ func (b *builder) authorization(n *bean, jaas bool) *Authorization {
 				So("it has no effect, as in ActiveMQ").Fix("use <tempDestinationAuthorizationEntry>")
 			continue
 		}
-		out.Entries = append(out.Entries, AuthorizationEntry{b.subject(e), *b.rights(e, jaas)})
+		out.Entries = append(out.Entries, AuthorizationEntry{b.subject(e), *b.permissions(e, jaas)})
 	}
 	if d := m.one("defaultEntry"); d != nil {
-		out.Default = b.rights(d, jaas)
+		out.Default = b.permissions(d, jaas)
 	}
 	if t := m.one("tempDestinationAuthorizationEntry"); t != nil {
-		out.Temp = b.rights(t, jaas)
+		out.Temp = b.permissions(t, jaas)
 	}
 	return out
 }
 
-// checkAuthorization reports rights that no user can have, because there is no authentication or a
-// group is empty.
+// checkAuthorization reports permissions that no user can have, because there is no authentication
+// or a group is empty.
 func (b *builder) checkAuthorization(n *bean, out *Broker) {
 	switch {
 	case out.Authorization == nil || out.JAAS != nil:
@@ -84,7 +84,7 @@ const maxGroupsListed = 10
 // maxCompared is the most groups among which a correction for a typo is searched.
 const maxCompared = 1000
 
-// emptyGroups warns once about each group that has a right but no member.
+// emptyGroups warns once about each group that has a permission but no member.
 func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	var have []string
 	if users.Anonymous {
@@ -119,11 +119,11 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	}
 }
 
-// rights binds the names of each right. As in ActiveMQ, they match only principals of the entry's
-// groupClass, and the users of a simpleAuthenticationPlugin have only groups.
-func (b *builder) rights(n *bean, jaas bool) *Rights {
+// permissions binds the names of each permission. As in ActiveMQ, they match only principals of the
+// entry's groupClass, and the users of a simpleAuthenticationPlugin have only groups.
+func (b *builder) permissions(n *bean, jaas bool) *Permissions {
 	matches := b.groupClassMatches(n, jaas)
-	return &Rights{Read: roles(n, "read", matches), Write: roles(n, "write", matches),
+	return &Permissions{Read: roles(n, "read", matches), Write: roles(n, "write", matches),
 		Admin: roles(n, "admin", matches), OfUsers: matches && n.text("groupClass") == userPrincipal}
 }
 
@@ -143,10 +143,10 @@ func (b *builder) groupClassMatches(n *bean, jaas bool) bool {
 	return matches
 }
 
-// roles returns the names to which an entry grants a right. If its groupClass matches no user, only
-// the wildcard counts.
-func roles(n *bean, right string, classMatches bool) (names []string) {
-	for _, name := range n.list(right) {
+// roles returns the names to which an entry grants a permission. If its groupClass matches no user,
+// only the wildcard counts.
+func roles(n *bean, perm string, classMatches bool) (names []string) {
+	for _, name := range n.list(perm) {
 		if name == everybody || classMatches {
 			names = append(names, name)
 		}
@@ -176,9 +176,9 @@ func grantedGroups(n *bean) (out []setting) {
 
 // groupsOfEntry returns the groups that one entry names, with their positions.
 func groupsOfEntry(n *bean) (out []setting) {
-	for _, right := range []string{"read", "write", "admin"} {
-		for _, name := range roles(n, right, n.text("groupClass") == groupPrincipal) {
-			out = append(out, setting{text: name, pos: n.at(right)})
+	for _, perm := range []string{"read", "write", "admin"} {
+		for _, name := range roles(n, perm, n.text("groupClass") == groupPrincipal) {
+			out = append(out, setting{text: name, pos: n.at(perm)})
 		}
 	}
 	return out

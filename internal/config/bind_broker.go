@@ -80,7 +80,7 @@ func (b *builder) broker(n *bean) *Broker {
 	b.plugins(n, out)
 	out.SupplyBridgePasswords()
 	b.peerGroups(n, out)
-	b.wildcardRights(n, out)
+	b.wildcardPermissions(n, out)
 	b.userLimits(n, out)
 	out.Scheduler = b.scheduler(n)
 	return out

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
-// LDAPRights is a cachedLDAPAuthorizationMap or an lDAPAuthorizationMap.
-type LDAPRights struct {
+// LDAPPermissions is a cachedLDAPAuthorizationMap or an lDAPAuthorizationMap.
+type LDAPPermissions struct {
 	Pos        Pos
 	Cached     bool
 	Refresh    time.Duration  // 0: never
@@ -19,8 +19,8 @@ type LDAPRights struct {
 	attributes map[string]string
 }
 
-// Attributes returns every attribute of the element, in the form of ldap.RightsOptions.
-func (l *LDAPRights) Attributes() map[string]string { return l.attributes }
+// Attributes returns every attribute of the element, in the form of ldap.PermissionsOptions.
+func (l *LDAPPermissions) Attributes() map[string]string { return l.attributes }
 
 // Where ActiveMQ waits for notifications or searches for each check, Hopwire polls.
 const (
@@ -28,8 +28,8 @@ const (
 	minLDAPRefresh     = time.Second
 )
 
-func (b *builder) ldapRights(n *bean, jaas bool) *LDAPRights {
-	l := &LDAPRights{Pos: n.pos, Cached: n.el.Name == "cachedLDAPAuthorizationMap",
+func (b *builder) ldapPermissions(n *bean, jaas bool) *LDAPPermissions {
+	l := &LDAPPermissions{Pos: n.pos, Cached: n.el.Name == "cachedLDAPAuthorizationMap",
 		Refresh: defaultLDAPRefresh, TrustStore: b.sslProperties(n.pos),
 		attributes: map[string]string{}}
 	l.TrustStore.KeyStore, l.TrustStore.KeyStorePassword = "", ""
@@ -60,7 +60,7 @@ func (b *builder) ldapRights(n *bean, jaas bool) *LDAPRights {
 	return l
 }
 
-// sameSource reports whether two files take their rights from the same place. Either may be nil.
+// sameSource reports whether two files take permissions from the same place. Either may be nil.
 func (a *Authorization) sameSource(other *Authorization) bool {
 	if a == nil || other == nil {
 		return a == other

@@ -14,7 +14,7 @@ import (
 func TestSupportedSettingsAreBound(t *testing.T) {
 	binders := sourceOf(t, "bind_*.go", "config.go", "reload.go")
 	directory := sourceOf(t, "bind_ldap.go", "../security/ldap/*options.go",
-		"../security/ldap/rights_load.go")
+		"../security/ldap/permissions_load.go")
 	for _, e := range slices.Concat(schema.Elements(), schema.URIOptions()) {
 		if slices.Contains([]string{"server", "client", "transport.", "wireFormat."}, e.Name) {
 			continue // read by package transport, as a test of package hopwire shows

@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// wildcardRights binds the wildcardAuthorizationPlugin. It must follow peerGroups.
-func (b *builder) wildcardRights(n *bean, out *Broker) {
+// wildcardPermissions binds the wildcardAuthorizationPlugin. It must follow peerGroups.
+func (b *builder) wildcardPermissions(n *bean, out *Broker) {
 	for _, p := range n.many("plugins") {
 		switch {
 		case p.el.Name != "wildcardAuthorizationPlugin":
@@ -24,8 +24,8 @@ func (b *builder) wildcardRights(n *bean, out *Broker) {
 	}
 }
 
-func (b *builder) wildcardMap(m *bean, jaas bool) *policy.WildcardRights {
-	rights := &policy.WildcardRights{}
+func (b *builder) wildcardMap(m *bean, jaas bool) *policy.WildcardPermissions {
+	perms := &policy.WildcardPermissions{}
 	for _, n := range m.many("entries") {
 		// An entry for bridges alone matches no client, but still ends the freedom of its kind of name.
 		var e policy.WildcardEntry
@@ -38,12 +38,12 @@ func (b *builder) wildcardMap(m *bean, jaas bool) *policy.WildcardRights {
 					policy.ToProduce: n.list("producerPatterns"), policy.ToCreate: n.list("destinationPatterns")}}
 		}
 		if n.el.Name == "compositeAuthorizationEntry" {
-			rights.Composites = append(rights.Composites, e)
+			perms.Composites = append(perms.Composites, e)
 		} else {
-			rights.Wildcards = append(rights.Wildcards, e)
+			perms.Wildcards = append(perms.Wildcards, e)
 		}
 	}
-	return rights
+	return perms
 }
 
 // reportExemptBridges says that the plugin does not restrict bridges. That is safe only if the file

@@ -269,20 +269,20 @@ type SimpleAuth struct {
 type Authorization struct {
 	Pos     Pos
 	Entries []AuthorizationEntry
-	Default *Rights // nil: none
-	Temp    *Rights // for temporary destinations; nil allows everything
-	// LDAP is set, and the fields above are empty, if the rights are in a directory.
-	LDAP *LDAPRights
+	Default *Permissions // nil: none
+	Temp    *Permissions // for temporary destinations; nil allows everything
+	// LDAP is set, and the fields above are empty, if the permissions are in a directory.
+	LDAP *LDAPPermissions
 }
 
 // AuthorizationEntry is one authorizationEntry.
 type AuthorizationEntry struct {
 	Destination message.Destination // a name, a pattern or a list
-	Rights
+	Permissions
 }
 
-// Rights lists the groups that may read, write, and create or remove a destination.
-type Rights struct {
+// Permissions lists the groups that may read, write, and create or remove a destination.
+type Permissions struct {
 	Read, Write, Admin []string // "*" matches every user who has a group
 	OfUsers            bool     // the names are those of JAAS users (groupClass is UserPrincipal)
 }

@@ -34,7 +34,7 @@ func LoadAgain(path string, opts Options) (*Config, error) {
 func ReadRegularFile(path string) ([]byte, error) { return spring.ReadRegularFile(path) }
 
 // SamePlugins reports whether two files have the same plugins with the same settings, apart from
-// the users and rights that they list.
+// the users and permissions that they list.
 func (b *Broker) SamePlugins(other *Broker) bool {
 	return b.Authorization.sameSource(other.Authorization) &&
 		slices.EqualFunc(b.source.many("plugins"), other.source.many("plugins"), func(x, y *bean) bool {

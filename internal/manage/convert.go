@@ -112,7 +112,8 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 	return out
 }
 
-var rightNames = [...]string{access.Read: ReadRight, access.Write: "write", access.Admin: "admin"}
+var permissionNames = [...]string{access.Read: ReadPermission, access.Write: "write",
+	access.Admin: "admin"}
 
 // FromExplanation converts the core's explanation. name is the broker's name.
 func FromExplanation(name string, e *inspect.Explanation) *Explanation {
@@ -140,8 +141,9 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	}
 	for _, r := range e.Refused {
 		x.Refused = append(x.Refused, Refusal{User: r.User, What: r.What, Who: r.Who,
-			Count: r.Count, AgoMs: r.Ago.Milliseconds(), Releases: rightFor(&r),
-			Groups: r.Groups, Given: r.Given, Right: rightNames[r.Right], IsBridge: r.IsBridge})
+			Count: r.Count, AgoMs: r.Ago.Milliseconds(), Releases: permissionFor(&r),
+			Groups: r.Groups, Given: r.Given, Right: permissionNames[r.Permission],
+			IsBridge: r.IsBridge})
 	}
 	return x
 }
@@ -189,9 +191,9 @@ func sortReasons(list []ReasonCount) {
 	})
 }
 
-// rightFor returns the fix for a denied operation. A client without a user name must log in
+// permissionFor returns the fix for a denied operation. A client without a user name must log in
 // before it can be granted anything.
-func rightFor(r *access.Refusal) string {
+func permissionFor(r *access.Refusal) string {
 	switch {
 	case r.NoAuthenticator:
 		return "add a simpleAuthenticationPlugin; without authentication no client has any permission"

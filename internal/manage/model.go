@@ -372,8 +372,8 @@ type Advice struct {
 	Fix  string `json:"fix"`
 }
 
-// ReadRight is the Right of a Refusal to consume or browse.
-const ReadRight = "read"
+// ReadPermission is the Right of a Refusal to consume or browse.
+const ReadPermission = "read"
 
 // Refusal is an access that was denied to a user.
 type Refusal struct {

@@ -28,7 +28,7 @@ func TestOtherReasonsAreMergedWithTheCores(t *testing.T) {
 	}
 }
 
-func TestAnAnonymousClientMustLogInBeforeItGetsARight(t *testing.T) {
+func TestAnAnonymousClientMustLogInBeforeItGetsAPermission(t *testing.T) {
 	for user, of := range map[string]map[string]string{
 		"":    {"bridge to hub": "set userName on the networkConnector", "client c": "connect with the"},
 		"net": {"bridge to hub": "grant the permission", "client c": "grant the permission"},
@@ -44,14 +44,14 @@ func TestAnAnonymousClientMustLogInBeforeItGetsARight(t *testing.T) {
 }
 
 func TestARefusalListsTheUsersGroupsAndThePermittedOnes(t *testing.T) {
-	const right = "grant the permission in this broker's authorizationMap; "
+	const perm = "grant the permission in this broker's authorizationMap; "
 	for _, c := range []struct {
 		r    access.Refusal
 		want string
 	}{
-		{access.Refusal{User: "u"}, right + "the user is in no group; no group has the permission"},
+		{access.Refusal{User: "u"}, perm + "the user is in no group; no group has the permission"},
 		{access.Refusal{User: "u", Groups: []string{"users", "shops"}, Given: []string{"admins"}},
-			right + "the user is in users, shops; groups with the permission: admins"},
+			perm + "the user is in users, shops; groups with the permission: admins"},
 		{access.Refusal{Given: []string{"*", "admins"}}, "connect with the name and password of a" +
 			" user that has the permission; groups with the permission: * (any), admins"},
 		{access.Refusal{User: "u", NoAuthenticator: true, Given: []string{"*"}},

@@ -18,88 +18,88 @@ func (r Roles) include(p *message.Principal, names []string) bool {
 		len(p.Groups)+len(p.Names) > 0 && slices.Contains(r, "*")
 }
 
-// Rights lists the groups that may read, write and administer (create and remove) a destination.
-type Rights struct {
+// Permissions lists the groups that may read, write, and create or remove a destination.
+type Permissions struct {
 	Read, Write, Admin Roles
 	OfUsers            bool // the roles are the Names of users, not groups
-	// Users has further rights by user name, for a directory's entry that lists both. It may be nil.
-	Users *Rights
+	// Users has more permissions by user name, for a directory's entry that lists both. It may be nil.
+	Users *Permissions
 }
 
-// Grant gives a right to a group or a user.
-func (r *Rights) Grant(right access.Right, name string, isUser bool) {
+// Grant gives a permission to a group or a user.
+func (r *Permissions) Grant(perm access.Permission, name string, isUser bool) {
 	if isUser {
 		if r.Users == nil {
-			r.Users = &Rights{OfUsers: true}
+			r.Users = &Permissions{OfUsers: true}
 		}
 		r = r.Users
 	}
-	*r.list(right) = append(r.of(right), name)
+	*r.list(perm) = append(r.of(perm), name)
 }
 
-// Revoke takes a right from everybody.
-func (r *Rights) Revoke(right access.Right) {
+// Revoke takes a permission from everybody.
+func (r *Permissions) Revoke(perm access.Permission) {
 	for ; r != nil; r = r.Users {
-		*r.list(right) = nil
+		*r.list(perm) = nil
 	}
 }
 
-func (r *Rights) list(right access.Right) *Roles {
-	return [...]*Roles{access.Read: &r.Read, access.Write: &r.Write, access.Admin: &r.Admin}[right]
+func (r *Permissions) list(perm access.Permission) *Roles {
+	return [...]*Roles{access.Read: &r.Read, access.Write: &r.Write, access.Admin: &r.Admin}[perm]
 }
 
-func (r *Rights) of(right access.Right) Roles { return *r.list(right) }
+func (r *Permissions) of(perm access.Permission) Roles { return *r.list(perm) }
 
-func (r *Rights) grant(p *message.Principal, right access.Right) bool {
+func (r *Permissions) grant(p *message.Principal, perm access.Permission) bool {
 	if r.OfUsers {
-		return r.of(right).include(p, p.Names)
+		return r.of(perm).include(p, p.Names)
 	}
-	return r.of(right).include(p, p.Groups) || r.Users != nil && r.Users.grant(p, right)
+	return r.of(perm).include(p, p.Groups) || r.Users != nil && r.Users.grant(p, perm)
 }
 
-// Entry is an <authorizationEntry>. It grants rights to the destinations that match a pattern, or
-// any member of a composite. The destination may contain the user's name (peruser.go).
+// Entry is an <authorizationEntry>. It grants permissions to the destinations that match a pattern,
+// or any member of a composite. The destination may contain the user's name (peruser.go).
 type Entry struct {
 	Destination message.Destination
-	Rights
+	Permissions
 	// Literal means that the name is no pattern and that its case is ignored, as in a DN.
 	Literal bool
 }
 
-// Map is an <authorizationMap>. The rights to a destination are the union of all matching entries
-// and Default; a user whose groups appear in none of them is denied. The zero value denies
+// Map is an <authorizationMap>. The permissions to a destination are the union of all matching
+// entries and Default; a user whose groups appear in none of them is denied. The zero value denies
 // everything except access to temporary destinations. A Map must not be modified after its first
 // use.
 type Map struct {
 	Entries []Entry
-	Default *Rights
-	// Temp holds the rights to temporary destinations. If it is nil, every user has all of them.
-	Temp *Rights
+	Default *Permissions
+	// Temp holds the permissions to temporary destinations. If it is nil, every user has all of them.
+	Temp *Permissions
 
 	index *index // may be nil
 }
 
 // May implements broker.Authorizer.
-func (m *Map) May(p *message.Principal, right access.Right, d message.Destination) bool {
+func (m *Map) May(p *message.Principal, perm access.Permission, d message.Destination) bool {
 	if d.IsTemp() {
-		return m.Temp == nil || m.Temp.grant(p, right)
+		return m.Temp == nil || m.Temp.grant(p, perm)
 	}
 	for e := range m.candidates(d) {
-		if e.appliesFor(p, d) && e.grant(p, right) {
+		if e.appliesFor(p, d) && e.grant(p, perm) {
 			return true
 		}
 	}
-	return m.Default != nil && m.Default.grant(p, right)
+	return m.Default != nil && m.Default.grant(p, perm)
 }
 
 // Groups implements broker.Authorizer.
-func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
-	from := func(r *Rights) {
+func (m *Map) Groups(perm access.Permission, d message.Destination) (out []string) {
+	from := func(r *Permissions) {
 		if r != nil {
-			out = append(out, r.of(right)...)
+			out = append(out, r.of(perm)...)
 		}
 		if r != nil && r.Users != nil {
-			for _, user := range r.Users.of(right) {
+			for _, user := range r.Users.of(perm) {
 				out = append(out, user+" (a user)")
 			}
 		}
@@ -109,9 +109,9 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 	} else {
 		for e := range m.candidates(d) {
 			if e.covers(d) {
-				from(&e.Rights)
+				from(&e.Permissions)
 			} else if e.isPerUser() && applies(e.named("*"), d) {
-				for _, group := range e.of(right) {
+				for _, group := range e.of(perm) {
 					out = append(out, group+" (only the user in the name)")
 				}
 			}
@@ -143,29 +143,30 @@ func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
 
 var _ access.Surveyor = (*Map)(nil)
 
-// AllMayCreate implements access.Surveyor, for a destination that is not temporary. Rights only add
-// up, so it is enough to try the users who have a single role.
-func (m *Map) AllMayCreate(right access.Right, d message.Destination) bool {
-	users := m.Default.weakestUsers(right, "")
+// AllMayCreate implements access.Surveyor, for a destination that is not temporary. Permissions
+// only add up, so it is enough to try the users who have a single role.
+func (m *Map) AllMayCreate(perm access.Permission, d message.Destination) bool {
+	users := m.Default.weakestUsers(perm, "")
 	for e := range m.candidates(d) {
 		if e.isPerUser() {
 			for _, name := range e.usersIn(d) {
-				users = append(users, e.weakestUsers(right, name)...)
+				users = append(users, e.weakestUsers(perm, name)...)
 			}
 		} else if e.covers(d) {
-			users = append(users, e.weakestUsers(right, "")...)
+			users = append(users, e.weakestUsers(perm, "")...)
 		}
 	}
 	return !slices.ContainsFunc(users, func(p *message.Principal) bool {
-		return m.May(p, right, d) && !m.May(p, access.Admin, d)
+		return m.May(p, perm, d) && !m.May(p, access.Admin, d)
 	})
 }
 
-// weakestUsers returns, for each role that has a right, a user with only that role. name is that
-// of a group's member. r may be nil.
-func (r *Rights) weakestUsers(right access.Right, name string) (users []*message.Principal) {
+// weakestUsers returns, for each role that has a permission, a user with only that role. name is
+// that of a group's member. r may be nil.
+func (r *Permissions) weakestUsers(perm access.Permission, name string) []*message.Principal {
+	var users []*message.Principal
 	for ; r != nil; r = r.Users {
-		for _, role := range r.of(right) {
+		for _, role := range r.of(perm) {
 			if r.OfUsers && role != "*" {
 				users = append(users, &message.Principal{Names: []string{role, name}})
 			} else {
@@ -176,7 +177,7 @@ func (r *Rights) weakestUsers(right access.Right, name string) (users []*message
 	return users
 }
 
-// KeepsReaders reports whether m certainly grants every right to read that an older map granted.
+// KeepsReaders reports whether m certainly grants every read permission that an older map granted.
 func (m *Map) KeepsReaders(old *Map) bool {
 	kept := m.readGrants()
 	for g := range old.readGrants() {
@@ -196,7 +197,7 @@ type readGrant struct {
 
 func (m *Map) readGrants() map[readGrant]bool {
 	grants := map[readGrant]bool{}
-	add := func(d message.Destination, r *Rights) {
+	add := func(d message.Destination, r *Permissions) {
 		for ; r != nil; r = r.Users {
 			for _, role := range r.Read {
 				grants[readGrant{d, role, r.OfUsers}] = true
@@ -204,7 +205,7 @@ func (m *Map) readGrants() map[readGrant]bool {
 		}
 	}
 	for i := range m.Entries {
-		add(m.Entries[i].Destination, &m.Entries[i].Rights)
+		add(m.Entries[i].Destination, &m.Entries[i].Permissions)
 	}
 	add(message.Destination{}, m.Default)
 	add(message.Destination{Kind: message.TempQueue}, m.Temp)

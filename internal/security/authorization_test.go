@@ -10,7 +10,7 @@ import (
 
 func groups(names ...string) Roles { return names }
 
-func all(r Roles) Rights { return Rights{Read: r, Write: r, Admin: r} }
+func all(r Roles) Permissions { return Permissions{Read: r, Write: r, Admin: r} }
 
 func dest(text string) message.Destination {
 	d, _ := message.ParseDestination(text, message.Queue)
@@ -21,23 +21,23 @@ func dest(text string) message.Destination {
 func rules() *Map {
 	temps := all(groups("temps"))
 	return &Map{Temp: &temps, Entries: []Entry{
-		{Destination: dest(">"), Rights: all(groups("admins"))},
-		{Destination: dest("topic://>"), Rights: all(groups("admins"))},
-		{Destination: dest("USERS.>"), Rights: all(groups("users"))},
-		{Destination: dest("USERS.READ.>"), Rights: Rights{Read: groups("guests")}},
-		{Destination: dest("*.MIDDLE.*"), Rights: Rights{Read: groups("middle")}},
-		{Destination: dest("ONE,TWO.>"), Rights: Rights{Write: groups("several")}},
-		{Destination: dest("ANY"), Rights: all(groups("*"))},
-		{Destination: dest("ME"), Rights: all(groups("alice"))},
-		{Destination: dest("topic://T"), Rights: Rights{Read: groups("users")}},
+		{Destination: dest(">"), Permissions: all(groups("admins"))},
+		{Destination: dest("topic://>"), Permissions: all(groups("admins"))},
+		{Destination: dest("USERS.>"), Permissions: all(groups("users"))},
+		{Destination: dest("USERS.READ.>"), Permissions: Permissions{Read: groups("guests")}},
+		{Destination: dest("*.MIDDLE.*"), Permissions: Permissions{Read: groups("middle")}},
+		{Destination: dest("ONE,TWO.>"), Permissions: Permissions{Write: groups("several")}},
+		{Destination: dest("ANY"), Permissions: all(groups("*"))},
+		{Destination: dest("ME"), Permissions: all(groups("alice"))},
+		{Destination: dest("topic://T"), Permissions: Permissions{Read: groups("users")}},
 		{Destination: dest("topic://ActiveMQ.Advisory.Consumer.>"),
-			Rights: Rights{Read: groups("bridges")}},
+			Permissions: Permissions{Read: groups("bridges")}},
 	}}
 }
 
-// TestAllEntriesThatMatchCountTogether checks a table of groups, destinations and expected rights.
+// TestAllEntriesThatMatchCountTogether checks a table of groups, destinations and permissions.
 func TestAllEntriesThatMatchCountTogether(t *testing.T) {
-	for _, c := range []struct{ groups, destination, rights string }{
+	for _, c := range []struct{ groups, destination, perms string }{
 		{"admins", "X", "rwa"},
 		{"admins", "USERS.READ.A", "rwa"},
 		{"admins", "topic://X", "rwa"},
@@ -87,21 +87,21 @@ func TestAllEntriesThatMatchCountTogether(t *testing.T) {
 			p.Groups = strings.Split(c.groups, ", ")
 		}
 		got := ""
-		for right, letter := range []string{access.Read: "r", access.Write: "w", access.Admin: "a"} {
-			if rules().May(p, access.Right(right), dest(c.destination)) {
+		for perm, letter := range []string{access.Read: "r", access.Write: "w", access.Admin: "a"} {
+			if rules().May(p, access.Permission(perm), dest(c.destination)) {
 				got += letter
 			}
 		}
-		if got != c.rights {
-			t.Errorf("%q on %s: %q, not %q", c.groups, c.destination, got, c.rights)
+		if got != c.perms {
+			t.Errorf("%q on %s: %q, not %q", c.groups, c.destination, got, c.perms)
 		}
 	}
 }
 
-func TestTheGroupsThatHaveARightAreToldOnce(t *testing.T) {
+func TestTheGroupsThatHaveAPermissionAreToldOnce(t *testing.T) {
 	for _, c := range []struct {
 		destination string
-		right       access.Right
+		perm        access.Permission
 		want        string
 	}{
 		{"USERS.READ.A", access.Read, "admins guests users"},
@@ -110,31 +110,31 @@ func TestTheGroupsThatHaveARightAreToldOnce(t *testing.T) {
 		{"topic://T", access.Write, "admins"},
 		{"temp-queue://ID:x:1", access.Admin, "temps"},
 	} {
-		if got := strings.Join(rules().Groups(c.right, dest(c.destination)), " "); got != c.want {
-			t.Errorf("right %d to %s: groups %q, not %q", c.right, c.destination, got, c.want)
+		if got := strings.Join(rules().Groups(c.perm, dest(c.destination)), " "); got != c.want {
+			t.Errorf("right %d to %s: groups %q, not %q", c.perm, c.destination, got, c.want)
 		}
 	}
 }
 
 func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) {
-	read := Rights{Read: groups("users")}
+	read := Permissions{Read: groups("users")}
 	m := &Map{Default: &read,
-		Entries: []Entry{{Destination: dest("A"), Rights: Rights{Write: groups("users")}}}}
+		Entries: []Entry{{Destination: dest("A"), Permissions: Permissions{Write: groups("users")}}}}
 	users := &message.Principal{User: "u", Groups: []string{"users"}}
 	for _, c := range []struct {
 		destination string
-		right       access.Right
+		perm        access.Permission
 		may         bool
 	}{
 		{"A", access.Read, true}, {"A", access.Write, true}, {"A", access.Admin, false},
 		{"B", access.Read, true}, {"B", access.Write, false},
 		{"temp-queue://ID:x:1", access.Admin, true},
 	} {
-		if got := m.May(users, c.right, dest(c.destination)); got != c.may {
-			t.Errorf("right %d to %s: %v", c.right, c.destination, got)
+		if got := m.May(users, c.perm, dest(c.destination)); got != c.may {
+			t.Errorf("right %d to %s: %v", c.perm, c.destination, got)
 		}
 	}
-	m.Temp = &Rights{}
+	m.Temp = &Permissions{}
 	if m.May(users, access.Read, dest("temp-queue://ID:x:1")) {
 		t.Error("the default entry gives a right to temporary destinations")
 	}
@@ -142,7 +142,7 @@ func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) 
 
 func TestAnEntryWithTheUserGivesEachUserOnlyTheirOwn(t *testing.T) {
 	m := &Map{Entries: []Entry{{Destination: dest("topic://devices.{user}.>"),
-		Rights: all(groups("devices"))}}}
+		Permissions: all(groups("devices"))}}}
 	may := func(p message.Principal, name string) bool {
 		p.Groups = []string{"devices"}
 		return m.May(&p, access.Read, dest("topic://"+name))
@@ -186,9 +186,9 @@ func TestAnIndexChangesNoDecision(t *testing.T) {
 	plain, indexed := rules(), rules()
 	indexed.Index()
 	for name := range strings.FieldsSeq("ANY any topic://ANY * ONE TWO.x USERS.> a.MIDDLE.b") {
-		for _, right := range []access.Right{access.Read, access.Write, access.Admin} {
-			want := strings.Join(plain.Groups(right, dest(name)), ",")
-			if got := strings.Join(indexed.Groups(right, dest(name)), ","); got != want {
+		for _, perm := range []access.Permission{access.Read, access.Write, access.Admin} {
+			want := strings.Join(plain.Groups(perm, dest(name)), ",")
+			if got := strings.Join(indexed.Groups(perm, dest(name)), ","); got != want {
 				t.Errorf("%s: %s, want %s", name, got, want)
 			}
 		}
@@ -198,7 +198,7 @@ func TestAnIndexChangesNoDecision(t *testing.T) {
 func TestAllMayCreateOnlyIfNoSenderLacksAdmin(t *testing.T) {
 	entry := func(name, write, admin string) Entry {
 		return Entry{Destination: dest(name),
-			Rights: Rights{Write: strings.Fields(write), Admin: strings.Fields(admin)}}
+			Permissions: Permissions{Write: strings.Fields(write), Admin: strings.Fields(admin)}}
 	}
 	ofUsers := func(e Entry) Entry {
 		e.OfUsers = true
@@ -227,7 +227,7 @@ func TestAllMayCreateOnlyIfNoSenderLacksAdmin(t *testing.T) {
 			t.Errorf("AllMayCreate = %v for %+v, want %v", got, c.entries, c.want)
 		}
 	}
-	if m := (&Map{Default: &Rights{Write: groups("g")}}); m.AllMayCreate(access.Write, dest("p")) {
+	if (&Map{Default: &Permissions{Write: groups("g")}}).AllMayCreate(access.Write, dest("p")) {
 		t.Error("AllMayCreate ignores the default entry")
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-func TestOnlyARightToReadByUserConfines(t *testing.T) {
+func TestOnlyAPermissionToReadByUserConfines(t *testing.T) {
 	m := &Map{Entries: []Entry{{
 		Destination: message.Destination{Kind: message.Topic, Name: "m.{user}.>"},
-		Rights:      Rights{Read: Roles{"meters"}, Write: Roles{"staff"}}}}}
+		Permissions: Permissions{Read: Roles{"meters"}, Write: Roles{"staff"}}}}}
 	meter := &message.Principal{User: "m1", Groups: []string{"meters"}}
 	if !m.Confines(meter) || m.Confines(&message.Principal{User: "ann", Groups: []string{"staff"}}) {
 		t.Error("want the meter confined, and nobody else")

@@ -90,16 +90,16 @@ func flawOf(name string) string {
 
 var _ access.Explainer = (*Map)(nil)
 
-// Obstacle implements access.Explainer: an entry with the placeholder would give the right, but the
-// user has no name that can take its place.
-func (m *Map) Obstacle(p *message.Principal, right access.Right, d message.Destination) string {
+// Obstacle implements access.Explainer: an entry with the placeholder would give the permission,
+// but the user has no name that can take its place.
+func (m *Map) Obstacle(p *message.Principal, perm access.Permission, d message.Destination) string {
 	names := namesOf(p)
 	if slices.ContainsFunc(names, func(name string) bool { return flawOf(name) == "" }) {
 		return ""
 	}
 	name := names[0]
 	for e := range m.candidates(d) {
-		if !e.isPerUser() || !e.grant(p, right) {
+		if !e.isPerUser() || !e.grant(p, perm) {
 			continue
 		}
 		// A name with a dot takes up several elements, which the wildcard does not match.
@@ -114,7 +114,7 @@ func (m *Map) Obstacle(p *message.Principal, right access.Right, d message.Desti
 
 var _ access.Confiner = (*Map)(nil)
 
-// Confines implements access.Confiner: the user has a right to read by the placeholder.
+// Confines implements access.Confiner: the user has a permission to read by the placeholder.
 func (m *Map) Confines(p *message.Principal) bool {
 	perUser := false
 	for i := range m.Entries {

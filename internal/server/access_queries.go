@@ -44,7 +44,7 @@ func (b *Broker) DestinationSettings(ctx context.Context, text string,
 // permissions runs on the loop.
 func (ids *identities) permissions(name message.Destination) operate.Permissions {
 	switch {
-	case ids.rights == nil:
+	case ids.perms == nil:
 		return operate.Permissions{Unrestricted: true, Remark: "the broker has no authorizationPlugin"}
 	case ids.simple == nil && ids.jaas == nil:
 		return operate.Permissions{Remark: "the broker has an authorizationPlugin but no" +
@@ -52,12 +52,12 @@ func (ids *identities) permissions(name message.Destination) operate.Permissions
 	case ids.ldap != nil && !ids.ldap.Known():
 		return operate.Permissions{Remark: "the permissions are in an LDAP directory that has not" +
 			" answered yet, so no client can log in"}
-	case name.IsTemp() && ids.rights.Temp == nil:
+	case name.IsTemp() && ids.perms.Temp == nil:
 		return operate.Permissions{Unrestricted: true, Remark: "the authorizationMap has no" +
 			" tempDestinationAuthorizationEntry"}
 	}
-	return operate.Permissions{Read: ids.rights.Groups(access.Read, name),
-		Write: ids.rights.Groups(access.Write, name), Admin: ids.rights.Groups(access.Admin, name)}
+	return operate.Permissions{Read: ids.perms.Groups(access.Read, name),
+		Write: ids.perms.Groups(access.Write, name), Admin: ids.perms.Groups(access.Admin, name)}
 }
 
 // Users implements operate.Access.

@@ -25,12 +25,12 @@ import (
 // who must be disconnected. A login always sees the current files.
 const loginFilePeriod = time.Second
 
-// identities holds a broker's users and rights. At most one of simple and jaas is set.
+// identities holds a broker's users and permissions. At most one of simple and jaas is set.
 type identities struct {
 	simple *security.Simple
 	jaas   *jaas.Authenticator
-	rights *security.Map // nil without an authorizationPlugin; belongs to the loop
-	ldap   *ldap.Rights  // nil unless the rights are in a directory
+	perms  *security.Map     // nil without an authorizationPlugin; belongs to the loop
+	ldap   *ldap.Permissions // nil unless the permissions are in a directory
 }
 
 // setUpLogins creates the authenticator and the authorizer.
@@ -49,23 +49,23 @@ func (b *Broker) setUpLogins(o *broker.Options) (err error) {
 		o.IsOutdated = ids.simple.IsOutdated
 	}
 	if a := b.config.Authorization; a != nil {
-		ids.rights = settings.Authorizer(a)
+		ids.perms = settings.Authorizer(a)
 		if a.LDAP != nil {
-			ids.ldap, err = settings.LDAPRights(a.LDAP)
+			ids.ldap, err = settings.LDAPPermissions(a.LDAP)
 			if err != nil {
 				return err
 			}
-			ids.rights, o.Authenticator = ids.ldap.First(ctx, b.log), ids.ldap.Guard(o.Authenticator)
+			ids.perms, o.Authenticator = ids.ldap.First(ctx, b.log), ids.ldap.Guard(o.Authenticator)
 		}
-		o.Authorizer = ids.rights
+		o.Authorizer = ids.perms
 	}
 	return nil
 }
 
-// watchDirectory applies the changes of the rights in LDAP, until the broker stops.
+// watchDirectory applies the changes of the permissions in LDAP, until the broker stops.
 func (b *Broker) watchDirectory(ctx context.Context) error {
-	b.identities.ldap.Follow(ctx, b.log, func(rights *security.Map, narrowed bool) {
-		b.loop.Post(func() { b.replaceRights(rights, narrowed, "LDAP") })
+	b.identities.ldap.Follow(ctx, b.log, func(perms *security.Map, narrowed bool) {
+		b.loop.Post(func() { b.replacePermissions(perms, narrowed, "LDAP") })
 	})
 	return nil
 }
@@ -89,7 +89,7 @@ func (b *Broker) localUser(n *networkConnector) bridge.LocalLogin {
 	ids := &b.identities
 	switch {
 	case ids.jaas != nil:
-	case ids.rights == nil:
+	case ids.perms == nil:
 		return nil
 	default:
 		return func(_ bridge.Hello, done func(*message.Principal, error)) {
@@ -157,9 +157,9 @@ func (b *Broker) closeOutdatedLogins() {
 	}
 }
 
-// reloadRights applies the users and rights of a changed configuration file. It runs on the loop.
-// Whether a broker has them at all changes only with a restart.
-func (b *Broker) reloadRights(now *config.Broker) error {
+// reloadPermissions applies the users and permissions of a changed configuration file. It runs on
+// the loop. Whether a broker has them at all changes only with a restart.
+func (b *Broker) reloadPermissions(now *config.Broker) error {
 	ids := &b.identities
 	if ids.simple != nil && now.Auth != nil {
 		users, err := settings.Authenticator(now.Auth)
@@ -169,22 +169,22 @@ func (b *Broker) reloadRights(now *config.Broker) error {
 		ids.simple.Replace(users)
 		b.closeOutdatedLogins()
 	}
-	if ids.rights == nil || now.Authorization == nil || ids.ldap != nil ||
+	if ids.perms == nil || now.Authorization == nil || ids.ldap != nil ||
 		now.Authorization.LDAP != nil {
 		return nil
 	}
-	rights := settings.Authorizer(now.Authorization)
-	if reflect.DeepEqual(rights, ids.rights) {
+	perms := settings.Authorizer(now.Authorization)
+	if reflect.DeepEqual(perms, ids.perms) {
 		return nil
 	}
-	b.replaceRights(rights, !rights.KeepsReaders(ids.rights), b.file)
+	b.replacePermissions(perms, !perms.KeepsReaders(ids.perms), b.file)
 	return nil
 }
 
-// replaceRights runs on the loop. narrowed says that some right to read may have been withdrawn.
-func (b *Broker) replaceRights(rights *security.Map, narrowed bool, by string) {
-	b.identities.rights = rights
-	b.core.ReplaceAuthorizer(rights, narrowed)
+// replacePermissions runs on the loop. narrowed says that a user may have lost a read permission.
+func (b *Broker) replacePermissions(perms *security.Map, narrowed bool, by string) {
+	b.identities.perms = perms
+	b.core.ReplaceAuthorizer(perms, narrowed)
 	b.events.Broker(event.Event{Kind: event.AdminAction, By: by, Text: "rights changed"})
 	if narrowed {
 		for _, c := range b.connectors {

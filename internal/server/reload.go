@@ -20,7 +20,7 @@ func isUserLimit(name string) bool { return slices.Contains(config.UserLimitSett
 
 // reloader applies changes of the configuration file to a running broker
 // (runtimeConfigurationPlugin). Policies, destinations, network connectors, virtual destinations,
-// address lists, users, their limits and rights can change; anything else needs a restart.
+// address lists, users, their limits and permissions can change; anything else needs a restart.
 type reloader struct {
 	b         *Broker
 	started   *config.Config // what the broker was started with
@@ -54,8 +54,8 @@ func (b *Broker) watchFile(ctx context.Context) error {
 }
 
 // followAsSlave keeps the last valid content of the file while the broker waits for its store,
-// until stop is called. If the file is invalid at the takeover, the users and rights must be those
-// that the master had, and not those of the slave's start.
+// until stop is called. If the file is invalid at the takeover, the users and permissions must be
+// those that the master had, and not those of the slave's start.
 func (r *reloader) followAsSlave(x *slave) (stop func()) {
 	if !r.b.followsFile() {
 		return func() {}
@@ -112,7 +112,7 @@ func (r *reloader) apply(ctx context.Context, s *Setup) {
 	start := !r.opening
 	_, err := askLoop(ctx, b, func(done func(struct{}, error)) {
 		if slices.Contains(changed, "plugins") {
-			if err := b.reloadRights(now); err != nil {
+			if err := b.reloadPermissions(now); err != nil {
 				r.refuse(err.Error())
 			}
 		}

@@ -223,15 +223,15 @@ func TestANewStoreBesideRunningBrokersIsNotReported(t *testing.T) {
 	}
 }
 
-// lenient grants every right.
-// Without authentication a bridge has as few rights as a client.
+// lenient grants every permission.
+// Without authentication a bridge has as few permissions as a client.
 func TestAuthorizationLimitsABridgeWithoutAuthenticationToo(t *testing.T) {
 	n, b := &config.Network{UserName: "net"}, &Broker{}
 	if b.localLogin(&networkConnector{Network: n}) != nil {
 		t.Error("without authorization a bridge logs in to its own broker")
 	}
 	var as *message.Principal
-	b.identities.rights = &security.Map{}
+	b.identities.perms = &security.Map{}
 	login := b.localLogin(&networkConnector{Network: n})
 	login(bridge.Hello{}, func(p *message.Principal, _ error) { as = p })
 	if as == nil || as.User != "" {

@@ -352,15 +352,15 @@ func noAdvisories(p *plan) staged {
 }
 
 // A user lacks one permission for one queue on one broker.
-func missingPermission(user, right string) func(*plan) staged {
+func missingPermission(user, perm string) func(*plan) staged {
 	return func(p *plan) staged {
 		f := &p.flows[aQueue]
 		name := f.to
 		switch {
-		case user == "app" && right == "write":
+		case user == "app" && perm == "write":
 			name = f.from
 			f.sends = "user=app password=secret"
-		case user == "bridge" && right == "read":
+		case user == "bridge" && perm == "read":
 			name = f.from
 		case user == "app":
 			f.options = "user=app password=secret"
@@ -370,7 +370,7 @@ func missingPermission(user, right string) func(*plan) staged {
 			groups := map[string]string{"read": "*", "write": "*"}
 			other := &p.flows[i]
 			if other == f {
-				groups[right] = "guests," + map[string]string{"app": "bridge", "bridge": "app"}[user]
+				groups[perm] = "guests," + map[string]string{"app": "bridge", "bridge": "app"}[user]
 			}
 			if !other.isTopic() {
 				entries += fmt.Sprintf(`<authorizationEntry queue="%s" read="%s" write="%s" admin="*"/>`,

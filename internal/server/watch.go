@@ -28,7 +28,7 @@ type operatorWatch struct {
 	showing int // messages that the caller has collected last
 }
 
-// MaySee implements consumer.Viewer. An operator needs no right to read, as in Browse.
+// MaySee implements consumer.Viewer. An operator needs no permission to read, as in Browse.
 func (*operatorWatch) MaySee(dest.Target) bool { return true }
 
 // Show implements consumer.Viewer.

@@ -35,7 +35,7 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	o.HubLinks = c.HubLinks
 	o.MinIndexed = minIndexed
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
-	// The groups of JAAS users are not in the file, nor are the rights in a directory.
+	// The groups of JAAS users are not in the file, nor are the permissions in a directory.
 	if b.Authorization != nil && b.Authorization.LDAP == nil && b.JAAS == nil {
 		o.Authorizer = trusting{settings.Authorizer(b.Authorization)}
 	}
@@ -75,7 +75,7 @@ func (n *Node) Compat() int {
 func (n *Node) user(o *options.Options) *message.Principal {
 	if n.cfg.File == nil || n.cfg.File.Broker().Authorization == nil ||
 		n.cfg.File.Broker().JAAS != nil {
-		return n.cfg.Rights.user(o)
+		return n.cfg.Permissions.user(o)
 	}
 	users, _ := n.options.Authenticator.(*security.Simple) // nil without authentication
 	return settings.LocalUser(&config.Network{UserName: o.UserName, Password: o.Password}, users)
@@ -85,12 +85,12 @@ func (n *Node) user(o *options.Options) *message.Principal {
 // name.
 const trustedUser = "\x00trusted"
 
-// trusting gives trustedUser all rights.
+// trusting gives trustedUser all permissions.
 type trusting struct{ *security.Map }
 
 // May implements broker.Authorizer.
-func (t trusting) May(p *message.Principal, right access.Right, d message.Destination) bool {
-	return p.User == trustedUser || t.Map.May(p, right, d)
+func (t trusting) May(p *message.Principal, perm access.Permission, d message.Destination) bool {
+	return p.User == trustedUser || t.Map.May(p, perm, d)
 }
 
 // Readable implements broker.Authorizer.

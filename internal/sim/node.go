@@ -33,7 +33,7 @@ type NodeConfig struct {
 	MemoryLimit int64
 	HubLinks    int           // see broker.Options
 	TempStore   bool          // it has a temp store for non-persistent messages
-	Rights      Rights        // nil allows everything
+	Permissions Permissions   // nil allows everything
 	Fault       *PlantedFault // may be nil
 	// File is an optional configuration. It replaces Policies and MemoryLimit.
 	File *config.Config
@@ -286,7 +286,7 @@ func (n *Node) startCore(master *group.Master) {
 		return p.bridges.EndOthers(from, links)
 	}
 	options.PeerSeen = func(peer message.BrokerID) { p.bridges.PeerConnected(peer) }
-	n.cfg.Rights.apply(&options)
+	n.cfg.Permissions.apply(&options)
 	disk = n.addTempStore(disk, p, &options)
 	p.core = broker.New(clock, disk, headers, options)
 	p.env.end = func() {

@@ -24,7 +24,7 @@ type Options struct {
 	DiskJitter         time.Duration // the most random extra disk delay; default none
 	EventsPerIteration int           // the most events per loop iteration; default 1000
 	MaxInTransit       int           // messages in transit that fill a connection; 0 means no limit
-	Trusted            bool          // applications without a user have all rights
+	Trusted            bool          // applications without a user have all permissions
 	// UncheckedStores saves the check of a whole store after each commit, for tests of cost.
 	UncheckedStores bool
 	// Trace, if not nil, receives one line per event.

@@ -18,7 +18,7 @@
 //
 // The JMX port is a server of its own, with the same rules for logins and connections (jmx.go).
 //
-// The views do not check rights. A request that may change nothing has a context of
+// The views do not check permissions. A request that may change nothing has a context of
 // manage.ReadOnly, in which the model refuses changes. That covers the read-only role, and the GET
 // requests that change something, such as Jolokia's exec.
 package web

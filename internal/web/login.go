@@ -120,7 +120,7 @@ func (s *Server) logged(r *http.Request, x *refusal) *refusal {
 	return x
 }
 
-// admit checks a request's login, and returns its context with the operator and the rights.
+// admit checks a request's login, and returns its context with the operator and the permissions.
 func (s *Server) admit(r *http.Request, l *logins,
 ) (_ context.Context, session api.Session, _ *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)

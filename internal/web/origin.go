@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// trust limits the rights of a request, given the page that may have caused it.
+// trust limits the permissions of a request, given the page that may have caused it.
 type trust int
 
 const (

@@ -74,8 +74,8 @@ func (s *site) do(path, body string, headers ...string) (status int, text string
 	return resp.StatusCode, string(data), resp.Header
 }
 
-// rights finds out whether a request with some headers may "change", may "read", or gets a status.
-func (s *site) rights(headers ...string) string {
+// permissions says whether a request with some headers may "change", may "read", or gets a status.
+func (s *site) permissions(headers ...string) string {
 	s.t.Helper()
 	read, _, _ := s.do("/api/v1/overview", "", headers...)
 	change, _, _ := s.do("/api/v1/destinations/create", `{"name":"q"}`, headers...)
@@ -115,7 +115,7 @@ func TestOtherSitesAreRefusedAndScriptsAreNot(t *testing.T) {
 		{"403", firefox, "Sec-Fetch-Site: same-site"},
 		{"403", firefox, "Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: document"},
 	} {
-		if got := s.rights(append(c[1:], ann, "Host: mq.test:8161")...); got != c[0] {
+		if got := s.permissions(append(c[1:], ann, "Host: mq.test:8161")...); got != c[0] {
 			t.Errorf("%q: %s, want %s", c[1:], got, c[0])
 		}
 	}
@@ -153,7 +153,7 @@ func TestWithoutALoginOnlyThisMachineIsServed(t *testing.T) {
 		{"403", proxied}, {"403", "Forwarded: for=192.0.2.1"}, {"403", "Host: localhost.other.test"},
 		{"403", "Host: rebound.test", "Origin: http://rebound.test", firefox},
 	} {
-		if got := s.rights(c[1:]...); got != c[0] {
+		if got := s.permissions(c[1:]...); got != c[0] {
 			t.Errorf("%q: %s, want %s", c[1:], got, c[0])
 		}
 	}
@@ -167,7 +167,7 @@ func TestRolesAndStockPasswords(t *testing.T) {
 		{"change", "Login: admin:admin"}, {"401", "Login: admin:admin", proxied},
 		{"401", "Login: admin:admin", "Host: rebound.test"},
 	} {
-		if got := s.rights(c[1:]...); got != c[0] {
+		if got := s.permissions(c[1:]...); got != c[0] {
 			t.Errorf("%q: %s, want %s", c[1:], got, c[0])
 		}
 	}
@@ -180,7 +180,7 @@ func TestRolesAndStockPasswords(t *testing.T) {
 		t.Errorf("the log is\n%s", log)
 	}
 	s = start(t, server.HTTPOptions{Users: file, StockPasswords: true})
-	if got := s.rights("Login: admin:admin", proxied); got != "change" {
+	if got := s.permissions("Login: admin:admin", proxied); got != "change" {
 		t.Errorf("an allowed stock password: %s", got)
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// rights configures users and their permissions. The prefix of a destination's name indicates which
-// group has which permission.
-const rights = `<simpleAuthenticationPlugin><users>` +
+// permissions configures users and their permissions. The prefix of a destination's name indicates
+// which group has which permission.
+const perms = `<simpleAuthenticationPlugin><users>` +
 	`<authenticationUser username="boss" password="p" groups="admins"/>` +
 	`<authenticationUser username="alice" password="p" groups="users, temps"/>` +
 	`<authenticationUser username="carol" password="p" groups="users"/>` +
@@ -44,7 +44,7 @@ const rights = `<simpleAuthenticationPlugin><users>` +
 // TestAJMSProgramIsRefusedAsByActiveMQ compares authorization failures with ActiveMQ's transcripts;
 // see TestAJMSProgramSeesWhatItSeesOfActiveMQ.
 func TestAJMSProgramIsRefusedAsByActiveMQ(t *testing.T) {
-	o := broker.Options{Persistent: true, Plugins: rights}
+	o := broker.Options{Persistent: true, Plugins: perms}
 	eachKind(t, oneBroker(func(t *testing.T, k broker.Kind) {
 		playAll(t, broker.Start(t, k, o), playGuarded, refusedScenarios)
 	}))
@@ -73,9 +73,9 @@ func (p *program) user(name, more string) *jms.Conn {
 	return c
 }
 
-// of returns a queue of this run under the prefix right, which determines its permissions.
-func (p *program) of(right, suffix string) string {
-	return "queue://" + right + "." + p.name + suffix
+// of returns a queue of this run under the prefix permission, which determines its permissions.
+func (p *program) of(perm, suffix string) string {
+	return "queue://" + perm + "." + p.name + suffix
 }
 
 // why records an exception with its text.
@@ -122,12 +122,12 @@ var refusedScenarios = []scenario{
 		p.tries(p.user("boss", ""), p.of("SECRET", ""))
 	}},
 	{"each right by itself", func(p *program) {
-		for _, right := range []string{"READ", "WRITE", "MAKE", "UNION", "ANY", "CLASS"} {
-			p.tries(p.conn, p.of(right, ""))
+		for _, perm := range []string{"READ", "WRITE", "MAKE", "UNION", "ANY", "CLASS"} {
+			p.tries(p.conn, p.of(perm, ""))
 		}
 		p.made(p.of("READ", ""), p.of("WRITE", ""))
-		for _, right := range []string{"READ", "WRITE"} {
-			p.tries(p.conn, p.of(right, ""))
+		for _, perm := range []string{"READ", "WRITE"} {
+			p.tries(p.conn, p.of(perm, ""))
 		}
 		p.tries(p.user("lone", "?jms.watchTopicAdvisories=false"), p.of("ANY", ""))
 	}},
@@ -165,9 +165,9 @@ var refusedScenarios = []scenario{
 	{"browsers", func(p *program) {
 		p.made(p.of("READ", ""), p.of("SECRET", ""), p.of("WRITE", ""))
 		p.got("may", p.conn.Browse(p.of("READ", ""), ""))
-		for _, right := range []string{"SECRET", "WRITE"} {
-			_, err := p.conn.TryBrowse(p.of(right, ""), "")
-			p.why(right, err)
+		for _, perm := range []string{"SECRET", "WRITE"} {
+			_, err := p.conn.TryBrowse(p.of(perm, ""), "")
+			p.why(perm, err)
 		}
 	}},
 	{"durable subscriptions", func(p *program) {
@@ -175,14 +175,14 @@ var refusedScenarios = []scenario{
 			ClientID: p.name})
 		must.OK(p.t, err)
 		s := c.Session(jms.Auto)
-		for _, right := range []string{"SECRET", "USERS"} {
-			sub, err := s.TryConsumer(jms.ConsumerOptions{Dest: "topic://" + right + "." + p.name,
-				Durable: right})
-			p.why("subscribe "+right, err)
+		for _, perm := range []string{"SECRET", "USERS"} {
+			sub, err := s.TryConsumer(jms.ConsumerOptions{Dest: "topic://" + perm + "." + p.name,
+				Durable: perm})
+			p.why("subscribe "+perm, err)
 			if err == nil {
 				must.OK(p.t, sub.Close())
 			}
-			p.why("unsubscribe "+right, s.Unsubscribe(right))
+			p.why("unsubscribe "+perm, s.Unsubscribe(perm))
 		}
 	}},
 	{"temporary destinations", func(p *program) {

@@ -61,9 +61,9 @@ func adapt(text string, peer int) string {
 	).Replace(text)
 }
 
-// TestTheExampleOfRightsIsEnoughForABridge checks that a bridge logged in as the example's user
-// "link" can deliver messages to its user "shop", from either kind of broker.
-func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
+// TestTheExampleOfPermissionsIsEnoughForABridge checks that a bridge logged in as the example's
+// user "link" can deliver messages to its user "shop", from either kind of broker.
+func TestTheExampleOfPermissionsIsEnoughForABridge(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "rights", "hub.xml"))
 	must.OK(t, err)

@@ -31,7 +31,7 @@ func putFiles(t *testing.T, b *broker.Broker, files map[string]string) {
 // probedQueues are named after the group or user that may write to them. The group "any" is *.
 var probedQueues = []string{"any", "users", "senders", "staff", "readers", "guests", "amy"}
 
-func probedRights() string {
+func probedPermissions() string {
 	text := `<authorizationPlugin><map><authorizationMap><authorizationEntries>` +
 		`<authorizationEntry topic="ActiveMQ.Advisory.>" read="*" write="*" admin="*"/>` +
 		`<authorizationEntry queue=">" read="*" admin="*"/><authorizationEntry queue="any" write="*"/>` +
@@ -69,7 +69,7 @@ func TestJAASLetsTheSameUsersInAsInActiveMQ(t *testing.T) {
 		d := jms.Start(t, jms.V5)
 		// Of several authentication plugins, the last one counts.
 		b := broker.New(t, k, broker.Options{
-			Plugins: users + probedRights() + `<jaasAuthenticationPlugin configuration="a realm"/>`})
+			Plugins: users + probedPermissions() + `<jaasAuthenticationPlugin configuration="a realm"/>`})
 		putFiles(t, b, map[string]string{"login.config": `/* three kinds of users */ "a realm" {
 			@PropertiesLoginModule Sufficient reload=true baseDir="${activemq.base}${/}"
 				@properties.user="u\163ers" @properties.group=groups.properties; / a comment
@@ -115,7 +115,7 @@ func TestADuplexBridgeLogsInThroughJAAS(t *testing.T) {
 	mostPairs(t, func(t *testing.T, p pair) {
 		d := jms.Start(t, jms.V5)
 		start := func(k broker.Kind, o broker.Options) *broker.Broker {
-			o.Plugins = `<jaasAuthenticationPlugin/>` + probedRights()
+			o.Plugins = `<jaasAuthenticationPlugin/>` + probedPermissions()
 			b := broker.New(t, k, o)
 			putFiles(t, b, map[string]string{"user": "link=secret", "group": "users=link\nstaff=link",
 				"login.config": `activemq-domain { @PropertiesLoginModule required; };`})
@@ -201,7 +201,7 @@ func secured(t *testing.T, k broker.Kind, name string, ca *certs.Identity,
 	url := fmt.Sprint("ssl://localhost:", broker.FreePort(t))
 	b := broker.New(t, k, broker.Options{Name: name, Connectors: connectors,
 		Attributes: `populateJMSXUserID="true"`,
-		Plugins:    `<jaasDualAuthenticationPlugin/>` + probedRights(),
+		Plugins:    `<jaasDualAuthenticationPlugin/>` + probedPermissions(),
 		Elements:   certs.SSLContext(t, ca.Issue("CN="+name+", O=Shop", certs.Loopback), ca)})
 	text, err := os.ReadFile(filepath.Join(b.Dir(), "activemq.xml"))
 	must.OK(t, err)

@@ -13,8 +13,8 @@ import (
 	"hopwire/test/kit/slapd"
 )
 
-// The transcripts are ActiveMQ's, for the rights that package slapd lists.
-func TestRightsFromLDAPAreThoseOfActiveMQ(t *testing.T) {
+// The transcripts are ActiveMQ's, for the permissions that package slapd lists.
+func TestPermissionsFromLDAPAreThoseOfActiveMQ(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	directory := slapd.New(t, nil).Start()

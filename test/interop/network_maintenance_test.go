@@ -15,8 +15,8 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// ledgerRights lets the user clerk read the topics ledger.>, and not the user guest.
-const ledgerRights = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>
+// ledgerPermissions lets the user clerk read the topics ledger.>, and not the user guest.
+const ledgerPermissions = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>
 	<authenticationUser username="clerk" password="clerk" groups="clerks"/>
 	<authenticationUser username="guest" password="guest" groups="guests"/>
 	</users></simpleAuthenticationPlugin>
@@ -39,7 +39,7 @@ type maintained struct {
 
 func startMaintained(t *testing.T) *maintained {
 	t.Parallel()
-	all, _ := broker.StartTriangle(t, broker.Options{Persistent: true, Plugins: ledgerRights,
+	all, _ := broker.StartTriangle(t, broker.Options{Persistent: true, Plugins: ledgerPermissions,
 		Policy: `<policyEntry topic=">" expireMessagesPeriod="200"/>`})
 	return &maintained{t, jms.Start(t, jms.V5), all[0], all[1], all[2]}
 }

@@ -234,11 +234,11 @@ func TestAPodLeavesOnADiskStallOnlyOnRequest(t *testing.T) {
 }
 
 // The pods trust each other as the user of their own connector.
-func TestRightsOfOnesOwnShutOutNoOtherBroker(t *testing.T) {
+func TestPermissionsOfOnesOwnShutOutNoOtherBroker(t *testing.T) {
 	t.Parallel()
-	const rights = "config.plugins=<authorizationPlugin/>"
-	for set, want := range map[string]int{"mode=mesh": 0, rights: 0,
-		rights + ",mesh.roamingClients=false": 0, rights + ",config.attributes.peerGroups=own": 0} {
+	const perms = "config.plugins=<authorizationPlugin/>"
+	for set, want := range map[string]int{"mode=mesh": 0, perms: 0,
+		perms + ",mesh.roamingClients=false": 0, perms + ",config.attributes.peerGroups=own": 0} {
 		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
 		if got := strings.Count(file, `peerGroups="brokers"`); got != want {
 			t.Errorf("%s: peerGroups is set %d times, want %d, in\n%s", set, got, want, file)

@@ -81,7 +81,7 @@ func TestARemovedUsersPasswordPassesToNoOtherUser(t *testing.T) {
 	}
 }
 
-func TestAClosedMeshEnforcesRightsAndHandsOver(t *testing.T) {
+func TestAClosedMeshEnforcesPermissionsAndHandsOver(t *testing.T) {
 	t.Parallel()
 	inSandbox(t, func(binary string) {
 		c := install(t, binary, "replicas=2", closed)

@@ -12,16 +12,16 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func withRightsIn(n *node, directory *slapd.Server) *node {
+func withPermissionsIn(n *node, directory *slapd.Server) *node {
 	n.elements = `<plugins>` + simpleUsers("staff", "senders", "odd") +
 		directory.Plugin(slapd.ByDN, `refreshInterval="1000"`) + `</plugins>`
 	return n
 }
 
-func TestRightsFollowTheDirectoryAndOutlastItsOutage(t *testing.T) {
+func TestPermissionsFollowTheDirectoryAndOutlastItsOutage(t *testing.T) {
 	need.Slow(t)
 	directory := slapd.New(t, nil).Start()
-	a := withRightsIn(plan(t, "a"), directory).start()
+	a := withPermissionsIn(plan(t, "a"), directory).start()
 	staff, senders := dial(t, a.as("staff")), dial(t, a.as("senders"))
 	staff.consume("queue://q")
 	must.OK(t, senders.trySend())
@@ -50,10 +50,10 @@ func TestRightsFollowTheDirectoryAndOutlastItsOutage(t *testing.T) {
 	}
 }
 
-func TestNobodyGetsInAndNothingIsLostUntilTheRightsAreKnown(t *testing.T) {
+func TestNobodyGetsInAndNothingIsLostUntilThePermissionsAreKnown(t *testing.T) {
 	need.Slow(t)
 	directory := slapd.New(t, nil).Start()
-	a, b := withRightsIn(plan(t, "a"), directory), plan(t, "b").start()
+	a, b := withPermissionsIn(plan(t, "a"), directory), plan(t, "b").start()
 	mqtt := strings.TrimPrefix(plan(t, "mqtt").url, "tcp://")
 	a.data, a.ports = t.TempDir(), `<transportConnector uri="mqtt://`+mqtt+`"/>`
 	a.link(static(b), `userName="staff" password="secret"`).start()

@@ -33,8 +33,8 @@ func (n *node) as(user string) string {
 	return n.url + "?jms.password=secret&jms.userName=" + user
 }
 
-// rightsTo returns an authorizationPlugin. Every user may create every destination.
-func rightsTo(read, write string) string {
+// permissionsTo returns an authorizationPlugin. Every user may create every destination.
+func permissionsTo(read, write string) string {
 	return fmt.Sprintf(`<authorizationPlugin><map><authorizationMap><authorizationEntries>
 		<authorizationEntry queue=">" read="%s" write="%s" admin="*"/>
 		<authorizationEntry topic="ActiveMQ.Advisory.>" read="*" admin="*"/>
@@ -83,9 +83,9 @@ func invalidLogin(t *testing.T, url string) {
 	}
 }
 
-func TestChangedRightsApplyToConnectedClients(t *testing.T) {
+func TestChangedPermissionsApplyToConnectedClients(t *testing.T) {
 	users := simpleUsers("amy", "bob", "cy")
-	a := plan(t, "a").reloading(users + rightsTo("amy,bob", "cy")).start()
+	a := plan(t, "a").reloading(users + permissionsTo("amy,bob", "cy")).start()
 	amy, bob, cy := dial(t, a.as("amy")), dial(t, a.as("bob")), dial(t, a.as("cy"))
 	take := amy.consume("queue://q")
 	bob.consume("queue://other")
@@ -95,7 +95,7 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	if amy.trySend() == nil {
 		t.Fatal("amy may send")
 	}
-	a.reloading(users + rightsTo("amy", "amy")).logs("rights changed")
+	a.reloading(users + permissionsTo("amy", "amy")).logs("rights changed")
 	bob.isDisconnected()
 	err = p.Send(bound(t), client.NewText("x"))
 	if !strings.Contains(fmt.Sprint(err), "not authorized") {
@@ -103,7 +103,7 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	}
 	must.OK(t, amy.trySend())
 	take(2)
-	a.reloading(simpleUsers("amy", "dan") + rightsTo("amy", "amy"))
+	a.reloading(simpleUsers("amy", "dan") + permissionsTo("amy", "amy"))
 	cy.isDisconnected()
 	invalidLogin(t, a.as("cy"))
 	dial(t, a.as("dan"))
@@ -115,9 +115,9 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	invalidLogin(t, a.url)
 }
 
-func TestChangedRightsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
+func TestChangedPermissionsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
 	users := simpleUsers("app", "link")
-	both := users + rightsTo("app,link", "*")
+	both := users + permissionsTo("app,link", "*")
 	hub := plan(t, "hub").reloading(both).start()
 	a := plan(t, "a").reloading(both)
 	a.link(static(hub), `duplex="true" userName="link" password="secret"`).start()
@@ -125,7 +125,7 @@ func TestChangedRightsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
 		from, to := c[0], c[1]
 		take := dial(t, to.as("app")).consume("queue://" + from.name)
 		from.demanded("queue://"+from.name, 1)
-		from.reloading(users + rightsTo("app", "*")).logs("User link is not authorized to read")
+		from.reloading(users + permissionsTo("app", "*")).logs("User link is not authorized to read")
 		dial(t, from.as("app")).send("queue://"+from.name, 1)
 		if d := from.destination("queue://" + from.name); d.Networks != 0 {
 			t.Errorf("%s still forwards: %+v", from.name, d)
@@ -137,7 +137,7 @@ func TestChangedRightsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
 
 func TestAUserWhoLeavesAGroupIsDisconnected(t *testing.T) {
 	a := plan(t, "a")
-	a.elements = `<plugins><jaasAuthenticationPlugin/>` + rightsTo("g", "g") + `</plugins>`
+	a.elements = `<plugins><jaasAuthenticationPlugin/>` + permissionsTo("g", "g") + `</plugins>`
 	a.put("login.config", `activemq-domain { @PropertiesLoginModule required reload=true; };`)
 	a.put("user", "amy=secret\nbob=secret")
 	a.put("group", "g=amy,bob")
@@ -169,7 +169,8 @@ func heldLogin(t *testing.T, n *node, user string) (admitted func()) {
 func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
 	directory := slapd.New(t, nil)
 	b, a := plan(t, "b").start(), plan(t, "a")
-	a.elements = `<plugins><jaasAuthenticationPlugin/>` + rightsTo("staff", "staff") + `</plugins>`
+	a.elements = `<plugins><jaasAuthenticationPlugin/>` +
+		permissionsTo("staff", "staff") + `</plugins>`
 	a.put("login.config", `activemq-domain { @LDAPLoginModule required connectionURL="`+
 		directory.URL+`" `+slapd.Options+`; };`)
 	a.link(static(b), `userName="dora" password="secret"`).start()
@@ -224,7 +225,7 @@ func TestABridgeLogsInToBothBrokersByCertificate(t *testing.T) {
 	app := ca.ClientConfig(ca.Issue("CN=app"))
 	prepare := func(name, known string) *node {
 		n := plan(t, name).secure(ca.Issue("CN="+name, certs.Loopback), ca).with("needClientAuth=true")
-		n.elements += `<plugins><jaasDualAuthenticationPlugin/>` + rightsTo("g", "g") + `</plugins>`
+		n.elements += `<plugins><jaasDualAuthenticationPlugin/>` + permissionsTo("g", "g") + `</plugins>`
 		n.put("login.config", `activemq-ssl-domain { @TextFileCertificateLoginModule required
 			reload=true @textfiledn.user=dns @textfiledn.group=groups; };`)
 		n.put("dns", known)

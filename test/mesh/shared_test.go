@@ -8,8 +8,8 @@ import (
 	raw "hopwire/test/kit/mqttraw"
 )
 
-// groupRights lets the bridge read only jobs.open, and do anything else.
-const groupRights = `<plugins><simpleAuthenticationPlugin><users>
+// groupPermissions lets the bridge read only jobs.open, and do anything else.
+const groupPermissions = `<plugins><simpleAuthenticationPlugin><users>
 	<authenticationUser username="app" password="p" groups="apps"/>
 	<authenticationUser username="net" password="p" groups="nets"/></users>
 	</simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap><authorizationEntries>
@@ -18,14 +18,14 @@ const groupRights = `<plugins><simpleAuthenticationPlugin><users>
 	<authorizationEntry topic="jobs.open" read="nets"/>
 	</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>`
 
-func TestMembersOnTwoBrokersAreOneGroupWithinTheBridgesRights(t *testing.T) {
+func TestMembersOnTwoBrokersAreOneGroupWithinTheBridgesPermissions(t *testing.T) {
 	var addresses []string
 	a, b := plan(t, "a"), plan(t, "b")
 	for _, n := range []*node{a, b} {
 		address := strings.TrimPrefix(plan(t, "").url, "tcp://")
 		addresses = append(addresses, address)
 		n.ports = `<transportConnector name="mqtt" uri="mqtt://` + address + `"/>`
-		n.elements, n.data = groupRights, t.TempDir()
+		n.elements, n.data = groupPermissions, t.TempDir()
 	}
 	a.link(static(b.start()), duplex, `userName="net" password="p"`).start()
 	open := func(broker int, id string) *raw.Client {

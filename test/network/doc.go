@@ -62,7 +62,7 @@
 //	unlink a
 //	    Removes a's connectors from its next start on; link adds new ones.
 //	grant b net:w:SECRET.>
-//	    Adds a right, from the broker's next start on.
+//	    Adds a permission, from the broker's next start on.
 //
 // # Faults
 //
@@ -292,7 +292,7 @@
 //	world [seed=7] [jitter=20ms] [diskJitter=5ms] [turn=3] [flying=40] [xa] [trusted]
 //	    Must come first. jitter and diskJitter are the largest random delays of commands and
 //	    writes. turn limits the events per loop iteration, and flying the messages in transit on a
-//	    connection. xa makes transactions two-phase, and trusted gives applications all rights.
+//	    connection. xa makes transactions two-phase, and trusted gives applications all permissions.
 //	broker a file=(conf/activemq.xml) [hosts=(10.0.0.7)]
 //	    Starts a broker from a configuration file; hosts are further addresses of it.
 //	broker a activemq [forgets] [ackLag=5ms]

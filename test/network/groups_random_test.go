@@ -135,7 +135,7 @@ func newSearchedChurn(seed uint64) *churn {
 
 // addStayingSenders lets brokers win send grants, and lose them with the next message.
 func (c *churn) addStayingSenders() {
-	if !c.isExclusive && c.random.IntN(2) == 0 { // nobody keeps the right for the whole queue
+	if !c.isExclusive && c.random.IntN(2) == 0 { // nobody keeps the grant for the whole queue
 		c.add("send %s Q n=20 every=30ms group=own%d as P%[2]d", c.pick(c.brokers...), len(c.lines))
 	}
 	options := c.pick("groups=1", "groups=2", "groups=1 commit=2")
@@ -316,7 +316,7 @@ func (c *churn) check() error {
 
 func TestGroupsKeepAPoolsOrderWhileConsumersComeAndGo(t *testing.T) { playChurns(t, newChurn) }
 
-func TestGroupsKeepTheirOrderWithBacklogsAndSendRights(t *testing.T) {
+func TestGroupsKeepTheirOrderWithBacklogsAndSendGrants(t *testing.T) {
 	playChurns(t, newMixedChurn)
 }
 

@@ -94,7 +94,8 @@ func newRetainedRun(t *testing.T, seed uint64, allowed map[string]int) *retained
 
 func (r *retainedRun) addBroker(name string) *sim.Node {
 	readable := message.Destination{Kind: message.Topic, Name: "m.b0.>"}
-	c := sim.NodeConfig{Name: name, Rights: sim.Rights{meter: {{Letters: "rf", To: readable}}}}
+	c := sim.NodeConfig{Name: name,
+		Permissions: sim.Permissions{meter: {{Letters: "rf", To: readable}}}}
 	if r.Rand().IntN(3) == 0 {
 		c.MemoryLimit = smallMemory
 	}
@@ -461,7 +462,7 @@ func (r *retainedRun) wantWatcherCurrent(n *sim.Node, w *sim.Device) {
 	r.fail(n, "a subscriber that has stayed", got, r.differences(got, "m/"))
 }
 
-// wantNoPrivateCopies checks the topics that only the filter of a user without the right matches.
+// wantNoPrivateCopies checks the topics that only the filter of a user without permission matches.
 func (r *retainedRun) wantNoPrivateCopies(n *sim.Node) {
 	for _, other := range r.Nodes() {
 		name := message.Destination{Kind: message.Topic, Name: "private." + other.Name()}

@@ -178,7 +178,7 @@ func TestSigningOutAtCognitoHasItsOwnParameter(t *testing.T) {
 		want(t, 200, "u0026logout_uri="+url.QueryEscape(n.console+"sso/signed-out"))
 }
 
-func TestARefusalSaysWhyTheTokenHasNotGivenTheRight(t *testing.T) {
+func TestARefusalSaysWhyTheTokenHasNotGivenThePermission(t *testing.T) {
 	t.Parallel()
 	p := idp.Start(t)
 	n := start(t, p, "a", "")

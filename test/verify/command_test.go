@@ -100,7 +100,7 @@ func TestABrokerThatLosesItsDiskFails(t *testing.T) {
 
 func TestABrokerThatRefusesTheApplicationsAfterARestartDoesNotPass(t *testing.T) {
 	t.Parallel()
-	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Plugins: rights})
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Plugins: perms})
 	p := launch(t, b.URL(), "--user=app", "--password=second-secret", "--prefix=team", "--only=queue",
 		"--duration=1h", "--wait=5s", "--json")
 	p.awaitLine("under way")
@@ -113,8 +113,8 @@ func TestABrokerThatRefusesTheApplicationsAfterARestartDoesNotPass(t *testing.T)
 	expectVerdict(t, p.report(3), verify.Incomplete)
 }
 
-// rights lets admin do everything, and app use only the queues below team.
-const rights = `<simpleAuthenticationPlugin><users>
+// permissions lets admin do everything, and app use only the queues below team.
+const perms = `<simpleAuthenticationPlugin><users>
 <authenticationUser username="admin" password="first-secret" groups="admins"/>
 <authenticationUser username="app" password="second-secret" groups="apps"/>
 </users></simpleAuthenticationPlugin>
@@ -127,14 +127,14 @@ const rights = `<simpleAuthenticationPlugin><users>
 <tempDestinationAuthorizationEntry read="admins" write="admins" admin="admins"/>
 </tempDestinationAuthorizationEntry></authorizationMap></map></authorizationPlugin>`
 
-func TestItRunsWhatTheRightsAllowOverTLSAndLeavesNothing(t *testing.T) {
+func TestItRunsWhatThePermissionsAllowOverTLSAndLeavesNothing(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []broker.Kind{broker.Hopwire, broker.ActiveMQ, broker.ActiveMQ6} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			ca := certs.NewCA(t, "ca")
 			b := broker.Start(t, kind, broker.Options{Persistent: true, Attributes: withScheduler,
-				Plugins: rights, TLS: "ssl",
+				Plugins: perms, TLS: "ssl",
 				Elements: certs.SSLContext(t, ca.Issue("CN=localhost", certs.Hosts("localhost")), ca)})
 			trust := certs.File(t, "ca.pem", ca.CertificatePEM())
 			as := func(user, password, prefix string) *process {

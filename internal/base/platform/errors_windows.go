@@ -33,7 +33,7 @@ func IsUnreadable(err error) bool {
 }
 
 // IsInUse reports whether an operation failed because another program has the file open, or a file
-// in the directory. A rename reports that as a lack of rights.
+// in the directory. A rename reports that as a lack of permissions.
 func IsInUse(err error) bool {
 	if _, renames := errors.AsType[*os.LinkError](err); renames &&
 		isOneOf(err, windows.ERROR_ACCESS_DENIED) {

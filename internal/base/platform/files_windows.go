@@ -136,7 +136,7 @@ func CanCreateIn(dir string) error {
 	if err != nil {
 		return err
 	}
-	const addFile = windows.FILE_WRITE_DATA // on a directory, this right is FILE_ADD_FILE
+	const addFile = windows.FILE_WRITE_DATA // on a directory, this permission is FILE_ADD_FILE
 	h, err := windows.CreateFile(name, addFile,
 		windows.FILE_SHARE_READ|windows.FILE_SHARE_WRITE|windows.FILE_SHARE_DELETE, nil,
 		windows.OPEN_EXISTING, windows.FILE_FLAG_BACKUP_SEMANTICS, 0)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The wait for a file that is in use has a limit, because Windows reports a lack of rights with the
-// same error.
+// The wait for a file that is in use has a limit, because Windows reports a lack of permissions
+// with the same error.
 const (
 	inUseLimit = time.Minute
 	inUsePause = 20 * time.Millisecond

@@ -100,7 +100,7 @@ type Options struct {
 	RemoteUserName, RemotePassword string
 	// ByToken means that RemotePassword is an access token, which the connector keeps current.
 	ByToken bool
-	// As is the local user whose rights limit the messages that cross; nil means all rights.
+	// As is the local user whose permissions limit the messages that cross; nil means all permissions.
 	As *message.Principal
 	// ClientIDToken separates the parts of client ids. Default "_".
 	ClientIDToken string

@@ -67,7 +67,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 	if s.hello.HopwireLevel == 0 {
 		s.clock.sampleUnbounded(s, m.BrokerInTime)
 	}
-	_, last := m.Data.(*message.BrokerSubscriptionInfo) // sent whatever the bridge's rights
+	_, last := m.Data.(*message.BrokerSubscriptionInfo) // sent whatever the bridge's permissions
 	if !last && strings.HasPrefix(m.Destination.Name, network.ConsumerAdvisory) {
 		s.advisoriesWork()
 	}

@@ -91,7 +91,7 @@ func (s *Session) closeProbe() {
 }
 
 // denial records that the peer refused the advisory consumer. The session keeps retrying, because
-// rights may change while the link stays up.
+// permissions may change while the link stays up.
 type denial struct {
 	active bool
 	wait   time.Duration

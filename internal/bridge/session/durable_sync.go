@@ -137,7 +137,7 @@ func (x *sessionDurables) onSubscribersListed() {
 }
 
 // onReplayComplete handles a Hopwire peer's notice that it has replayed all consumers of an
-// advisory topic. Rights or a destinationFilter may hide other topics from this session.
+// advisory topic. Permissions or a destinationFilter may hide other topics from this session.
 func (x *sessionDurables) onReplayComplete(advisory message.Destination) {
 	if len(x.replayed) < maxReplayedTopics {
 		x.replayed = append(x.replayed, advisory)

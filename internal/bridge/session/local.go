@@ -122,7 +122,7 @@ type Durables interface {
 	// RemoveNetworkDurable removes a network durable that has no consumer, with its messages.
 	RemoveNetworkDurable(k network.DurableKey, why string)
 	// MayResumeDurable and MayDeleteDurable report whether a bridge to a peer, acting as a user, has
-	// the rights for that. They return true if there is no such durable subscription.
+	// the permissions for that. They return true if there is no such durable subscription.
 	MayResumeDurable(k network.DurableKey, as *message.Principal, peer message.BrokerID) bool
 	MayDeleteDurable(k network.DurableKey, as *message.Principal, peer message.BrokerID) bool
 	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network

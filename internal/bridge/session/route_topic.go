@@ -79,7 +79,7 @@ func (s *Session) companions(topic message.Destination) iter.Seq[*demandSub] {
 
 // leads reports whether this subscription carries a message for its companions, which the one that
 // has been open longest does. A pattern on a link with another user does not count, because that
-// user's rights may narrow it.
+// user's permissions may narrow it.
 func (d *demandSub) leads(topic message.Destination, arrived time.Duration) bool {
 	for x := range d.session.companions(topic) {
 		if x.State != demand.Active || x.Durable || x.since >= arrived ||
@@ -95,7 +95,7 @@ func (d *demandSub) leads(topic message.Destination, arrived time.Duration) bool
 	return true
 }
 
-// localUser is the user of the local broker whose rights the session has; "" means all rights.
+// localUser is the local user whose permissions the session has; "" means all permissions.
 func (s *Session) localUser() string {
 	if s.principal == nil {
 		return ""

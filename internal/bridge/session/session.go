@@ -56,7 +56,7 @@ type Session struct {
 	accepted  bool   // the peer made the connection
 	duplex    bool
 	began     time.Duration
-	principal *message.Principal // whose rights apply on the local broker
+	principal *message.Principal // whose permissions apply on the local broker
 	counters  *Counters
 	onEnd     func(err error)
 	onPhase   func()

@@ -1,8 +1,8 @@
 // Package access enforces the authorizationPlugin and remembers recent denials for hopwire explain.
 //
-// A Control belongs to one broker. It creates a Rights value for each connection and for each
-// bridge that acts as a user. A nil *Rights allows everything, so a broker without an authorizer
-// pays one nil test per check.
+// A Control belongs to one broker. It creates a Permissions value for each connection and for each
+// bridge that acts as a user. A nil *Permissions allows everything, so a broker without an
+// authorizer pays one nil test per check.
 package access
 
 import (
@@ -13,24 +13,24 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// Right is a permission on a destination.
-type Right uint8
+// Permission is a permission on a destination.
+type Permission uint8
 
-// The rights, as in ActiveMQ's authorizationEntry.
+// The permissions, as in ActiveMQ's authorizationEntry.
 const (
-	Read  Right = iota // consume and browse
-	Write              // send
-	Admin              // create and delete
+	Read  Permission = iota // consume and browse
+	Write                   // send
+	Admin                   // create and delete
 )
 
 // Authorizer decides what users may do. It is called on the loop and must not block.
 type Authorizer interface {
-	// May reports whether a user has a right on a destination that is not a composite. A wildcard
+	// May reports whether a user has a permission on a destination that is not a composite. A wildcard
 	// consumer is checked for the wildcard as written and for each destination that matches it.
-	// Results are cached and must stay the same. To change rights, call Control.Replace.
-	May(p *message.Principal, r Right, d message.Destination) bool
-	// Groups returns the groups that have a right on a destination, for explanations.
-	Groups(r Right, d message.Destination) []string
+	// Results are cached and must stay the same. To change permissions, call Control.Replace.
+	May(p *message.Principal, r Permission, d message.Destination) bool
+	// Groups returns the groups that have a permission on a destination, for explanations.
+	Groups(r Permission, d message.Destination) []string
 	// Readable returns the names and patterns, without composites, of the topics that a user may read.
 	// It may add those of queues.
 	Readable(p *message.Principal) []message.Destination
@@ -38,8 +38,8 @@ type Authorizer interface {
 
 // Surveyor is an Authorizer that can answer for all possible users at once.
 type Surveyor interface {
-	// AllMayCreate reports whether every user with a right on a destination also has Admin on it.
-	AllMayCreate(r Right, d message.Destination) bool
+	// AllMayCreate reports whether every user with a permission on a destination also has Admin on it.
+	AllMayCreate(r Permission, d message.Destination) bool
 }
 
 // Destinations is the part of the destination registry that access checks need.
@@ -58,7 +58,7 @@ type Control struct {
 	authorizer    Authorizer
 	generation    int  // counts the calls of Replace
 	authenticated bool // the broker has an authenticator
-	bridges       map[bridgeUser]*Rights
+	bridges       map[bridgeUser]*Permissions
 	denials       denials
 }
 
@@ -68,7 +68,7 @@ type bridgeUser struct {
 	peer                message.BrokerID
 }
 
-// maxBridgeUsers bounds the cache of bridges' rights. An ActiveMQ peer has a new id after each
+// maxBridgeUsers bounds the cache of bridges' permissions. An ActiveMQ peer has a new id after each
 // restart.
 const maxBridgeUsers = 1000
 
@@ -76,15 +76,15 @@ const maxBridgeUsers = 1000
 // without authentication everything is denied, as in ActiveMQ.
 func New(rt *core.Runtime, dests Destinations, a Authorizer, authenticated bool) *Control {
 	return &Control{rt: rt, dests: dests, authorizer: a, authenticated: authenticated,
-		bridges: map[bridgeUser]*Rights{}}
+		bridges: map[bridgeUser]*Permissions{}}
 }
 
 // Enabled reports whether the broker has an authorizer.
 func (c *Control) Enabled() bool { return c.authorizer != nil }
 
-// AllMayCreate reports whether it is certain that every user with a right on a destination could
-// also create it.
-func (c *Control) AllMayCreate(r Right, d message.Destination) bool {
+// AllMayCreate reports whether it is certain that every user with a permission on a destination
+// could also create it.
+func (c *Control) AllMayCreate(r Permission, d message.Destination) bool {
 	if c.authorizer == nil {
 		return true
 	}
@@ -98,12 +98,12 @@ func (c *Control) Replace(a Authorizer) {
 	c.generation++
 }
 
-// For returns the rights of a user, or nil without an authorizer. label names the client in logs.
-func (c *Control) For(p message.Principal, label string) *Rights {
+// For returns a user's permissions, or nil without an authorizer. label names the client in logs.
+func (c *Control) For(p message.Principal, label string) *Permissions {
 	if c.authorizer == nil {
 		return nil
 	}
-	return &Rights{control: c, user: p, label: label, generation: c.generation,
+	return &Permissions{control: c, user: p, label: label, generation: c.generation,
 		cache: map[message.Destination]cached{}}
 }
 
@@ -131,8 +131,9 @@ type PeerNames interface {
 	Name(id message.BrokerID) string
 }
 
-// ForBridge returns the rights of a bridge that acts as a user, or nil if it acts as none.
-func (c *Control) ForBridge(as *message.Principal, peer message.BrokerID, names PeerNames) *Rights {
+// ForBridge returns the permissions of a bridge that acts as a user, or nil if it acts as none.
+func (c *Control) ForBridge(as *message.Principal, peer message.BrokerID,
+	names PeerNames) *Permissions {
 	if as == nil || c.authorizer == nil {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// emptyBroker is the surroundings of a Control: no destinations, no rights and a stopped clock.
+// emptyBroker surrounds a Control with no destinations, no permissions and a stopped clock.
 type emptyBroker struct{ loop.Env }
 
 func (emptyBroker) Mono() time.Duration { return 0 }
@@ -26,9 +26,9 @@ func (emptyBroker) CountReason(message.Destination, message.Reason) {}
 
 func (emptyBroker) Readable(*message.Principal) []message.Destination { return nil }
 
-func (emptyBroker) May(*message.Principal, Right, message.Destination) bool { return false }
+func (emptyBroker) May(*message.Principal, Permission, message.Destination) bool { return false }
 
-func (emptyBroker) Groups(Right, message.Destination) []string { return nil }
+func (emptyBroker) Groups(Permission, message.Destination) []string { return nil }
 
 func (emptyBroker) Label(id message.BrokerID) string { return string(id) }
 
@@ -62,7 +62,7 @@ func TestCachedDecisionsAndDenialsAreBounded(t *testing.T) {
 	}
 }
 
-func TestBridgeUsersWithDifferentGroupsShareNoRights(t *testing.T) {
+func TestBridgeUsersWithDifferentGroupsShareNoPermissions(t *testing.T) {
 	c, names := newControl(), emptyBroker{}
 	accepted := &message.Principal{User: "net", Groups: []string{"bridges"}}
 	refused := &message.Principal{User: "net"} // its password was wrong

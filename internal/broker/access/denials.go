@@ -26,44 +26,44 @@ type denialKey struct {
 
 type denial struct {
 	denialKey
-	count  int64
-	rights *Rights       // of the client that was denied last
-	last   time.Duration // monotonic
+	count int64
+	perms *Permissions  // of the client that was denied last
+	last  time.Duration // monotonic
 }
 
 // Refusal sums up the denials of one action to one user since the broker's start.
 type Refusal struct {
-	User     string
-	What     string // the action and its destination
-	Who      string // the client or bridge that was denied last
-	Right    Right  // that the action needs
-	IsBridge bool   // the refused party is a bridge
-	Count    int64
-	Ago      time.Duration // since the last denial
-	// Groups are the user's groups. Given are the groups that have the right; "*" stands for any
+	User       string
+	What       string     // the action and its destination
+	Who        string     // the client or bridge that was denied last
+	Permission Permission // that the action needs
+	IsBridge   bool       // the refused party is a bridge
+	Count      int64
+	Ago        time.Duration // since the last denial
+	// Groups are the user's groups. Given are the groups that have the permission; "*" stands for any
 	// group.
 	Groups, Given   []string
 	NoAuthenticator bool // the broker has no authenticator, so every action is denied
-	// Cause says why the user lacks a right that the rules seem to give, or is "".
+	// Cause says why the user lacks a permission that the rules seem to give, or is "".
 	Cause string
 }
 
 // Explainer is an Authorizer that knows causes of a denial other than the user's groups.
 type Explainer interface {
-	// Obstacle says why a rule that seems to give the right does not apply to the user, or returns "".
-	Obstacle(p *message.Principal, r Right, d message.Destination) string
+	// Obstacle says why a rule that seems to give the permission does not apply, or returns "".
+	Obstacle(p *message.Principal, r Permission, d message.Destination) string
 }
 
 // causeOf returns the Cause of a denial.
-func (r *Rights) causeOf(right Right, d message.Destination) string {
+func (r *Permissions) causeOf(perm Permission, d message.Destination) string {
 	obstacle := ""
 	if e, ok := r.control.authorizer.(Explainer); ok {
-		obstacle = e.Obstacle(&r.user, right, d)
+		obstacle = e.Obstacle(&r.user, perm, d)
 	}
 	return cmp.Or(obstacle, r.user.NoGroups)
 }
 
-func (s *denials) add(k denialKey, r *Rights, now time.Duration) {
+func (s *denials) add(k denialKey, r *Permissions, now time.Duration) {
 	if s.byKey == nil {
 		s.byKey = map[denialKey]*list.Element{}
 	}
@@ -80,7 +80,7 @@ func (s *denials) add(k denialKey, r *Rights, now time.Duration) {
 	}
 	x := e.Value.(*denial)
 	x.count++
-	x.rights, x.last = r, now
+	x.perms, x.last = r, now
 }
 
 // Refusals returns the recent denials that concern a destination, latest first.
@@ -89,10 +89,10 @@ func (c *Control) Refusals(d message.Destination) (out []Refusal) {
 	for e := c.denials.order.Front(); e != nil; e = e.Next() {
 		if x := e.Value.(*denial); policy.Matches(x.dest, d) {
 			out = append(out, Refusal{User: x.user, What: x.action.verb + " " + x.dest.String(),
-				Right: x.action.right, IsBridge: x.rights.isBridge,
-				Who: x.rights.label, Count: x.count, Ago: now - x.last, Groups: x.rights.user.Groups,
-				NoAuthenticator: !c.authenticated, Given: c.authorizer.Groups(x.action.right, x.dest),
-				Cause: x.rights.causeOf(x.action.right, x.dest)})
+				Permission: x.action.perm, IsBridge: x.perms.isBridge,
+				Who: x.perms.label, Count: x.count, Ago: now - x.last, Groups: x.perms.user.Groups,
+				NoAuthenticator: !c.authenticated, Given: c.authorizer.Groups(x.action.perm, x.dest),
+				Cause: x.perms.causeOf(x.action.perm, x.dest)})
 		}
 	}
 	return out

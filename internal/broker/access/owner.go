@@ -18,18 +18,18 @@ type Owner struct {
 	User   string   `json:"user"` // "" for a bridge that acts as no user
 	Groups []string `json:"groups,omitempty"`
 	Names  []string `json:"names,omitempty"`
-	// Reads is the result of Rights.Readable at the last connect.
+	// Reads is the result of Permissions.Readable at the last connect.
 	Reads []string `json:"reads"`
 	// Provisional means that the subscription had no owner, and has messages from that time that this
 	// user may not read. They may be somebody else's.
 	Provisional bool `json:"provisional,omitempty"`
 
-	rights *Rights
+	perms *Permissions
 }
 
 // NewOwner returns the user as the owner of a subscription to topics.
-func (r *Rights) NewOwner(topics message.Destination) *Owner {
-	o := &Owner{Reads: r.Readable(topics), rights: r}
+func (r *Permissions) NewOwner(topics message.Destination) *Owner {
+	o := &Owner{Reads: r.Readable(topics), perms: r}
 	if r != nil {
 		o.User, o.Groups, o.Names = r.user.User, r.user.Groups, r.user.Names
 	}
@@ -42,7 +42,7 @@ func (c *Control) DecodeOwner(text []byte) (*Owner, error) {
 	if err := json.Unmarshal(text, o); err != nil {
 		return nil, err
 	}
-	o.rights = c.For(message.Principal{User: o.User, Groups: o.Groups, Names: o.Names}, "")
+	o.perms = c.For(message.Principal{User: o.User, Groups: o.Groups, Names: o.Names}, "")
 	return o, nil
 }
 
@@ -52,17 +52,17 @@ func (o *Owner) Encode() []byte {
 	return text
 }
 
-// Rights returns the owner's rights.
-func (o *Owner) Rights() *Rights { return o.rights }
+// Permissions returns the owner's permissions.
+func (o *Owner) Permissions() *Permissions { return o.perms }
 
 // Keeps reports whether the subscription keeps the messages of one of its topics.
 func (o *Owner) Keeps(topic message.Destination) bool {
-	return AnyMatches(o.Reads, topic) || o.rights.Has(Read, topic)
+	return AnyMatches(o.Reads, topic) || o.perms.Has(Read, topic)
 }
 
 // Kept returns the names and patterns of all that Keeps accepts of the subscribed topics.
 func (o *Owner) Kept(topics message.Destination) []string {
-	return slices.Concat(o.Reads, o.rights.Readable(topics))
+	return slices.Concat(o.Reads, o.perms.Readable(topics))
 }
 
 // AnyMatches reports whether a topic is among some names and patterns.
@@ -73,20 +73,20 @@ func AnyMatches(patterns []string, topic message.Destination) bool {
 	})
 }
 
-// User returns the user's name, or "" for a nil *Rights.
-func (r *Rights) User() string {
+// User returns the user's name, or "" for a nil *Permissions.
+func (r *Permissions) User() string {
 	if r == nil {
 		return ""
 	}
 	return r.user.User
 }
 
-// IsUser reports whether these are the rights of the named user. "" names nobody.
-func (r *Rights) IsUser(name string) bool { return name != "" && r.User() == name }
+// IsUser reports whether these are the permissions of the named user. "" names nobody.
+func (r *Permissions) IsUser(name string) bool { return name != "" && r.User() == name }
 
 // Readable returns the names and patterns of the part of some topics that the user may read,
 // whether or not those topics exist.
-func (r *Rights) Readable(topics message.Destination) (names []string) {
+func (r *Permissions) Readable(topics message.Destination) (names []string) {
 	for _, m := range topics.Split() {
 		switch {
 		case !r.Has(Read, m):
@@ -101,14 +101,14 @@ func (r *Rights) Readable(topics message.Destination) (names []string) {
 }
 
 // ReadableTopics returns the names and patterns of all topics that the user may read. r is not nil.
-func (r *Rights) ReadableTopics() []string {
+func (r *Permissions) ReadableTopics() []string {
 	if !r.control.authenticated {
 		return nil
 	}
 	return r.readableOf(message.Destination{Kind: message.Topic, Name: ">"})
 }
 
-func (r *Rights) readableOf(pattern message.Destination) (names []string) {
+func (r *Permissions) readableOf(pattern message.Destination) (names []string) {
 	for _, granted := range r.control.authorizer.Readable(&r.user) {
 		if policy.Covers(granted, pattern) {
 			return []string{pattern.Name}
@@ -120,15 +120,15 @@ func (r *Rights) readableOf(pattern message.Destination) (names []string) {
 	return names
 }
 
-// HasAll reports whether the user has a right on every topic that some names and patterns match.
-// Has is satisfied with a part of a pattern.
-func (r *Rights) HasAll(right Right, topics []string) bool {
+// HasAll reports whether the user has a permission on every topic that some names and patterns
+// match. Has is satisfied with a part of a pattern.
+func (r *Permissions) HasAll(perm Permission, topics []string) bool {
 	if r == nil {
 		return true
 	}
 	for _, name := range topics {
 		for _, d := range policy.Probes(message.Destination{Kind: message.Topic, Name: name}) {
-			if !r.control.authenticated || !r.control.authorizer.May(&r.user, right, d) {
+			if !r.control.authenticated || !r.control.authorizer.May(&r.user, perm, d) {
 				return false
 			}
 		}
@@ -138,7 +138,7 @@ func (r *Rights) HasAll(right Right, topics []string) bool {
 
 // DenyStored records and logs that the user may not touch a stored subscription or session, and
 // returns the error. what completes "not authorized to". Only the log has the destination and why.
-func (r *Rights) DenyStored(what string, d message.Destination, why string) error {
+func (r *Permissions) DenyStored(what string, d message.Destination, why string) error {
 	r.count(Consume, d)
 	text := "User " + r.user.User + " is not authorized to " + what
 	r.control.rt.Emit(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Dest: d,

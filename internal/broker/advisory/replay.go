@@ -232,10 +232,10 @@ func (p *Publisher) endOfReplay(topics []message.Destination) (markers []*messag
 // DurableSubscribers returns the list for a peer's bridge with syncDurableSubs. It has only the
 // subscriptions whose advisories the bridge may read.
 func (p *Publisher) DurableSubscribers(to network.Peer,
-	rights *access.Rights) *message.BrokerSubscriptionInfo {
+	perms *access.Permissions) *message.BrokerSubscriptionInfo {
 	list := &message.BrokerSubscriptionInfo{Name: p.rt.Name}
 	add := func(c *message.ConsumerInfo) {
-		if rights.Has(access.Read, dest.ConsumerAdvisory(c.Destination)) {
+		if perms.Has(access.Read, dest.ConsumerAdvisory(c.Destination)) {
 			list.Subscriptions = append(list.Subscriptions, c)
 		}
 	}

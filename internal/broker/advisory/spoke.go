@@ -34,8 +34,8 @@ const (
 const (
 	roleRelay = "relay" // the broker has other peers, and needs every route
 	roleSpoke = "spoke"
-	// roleGuarded is a spoke with authorization. Its producers may lack the right to create a queue,
-	// so it needs the queues that the hub's own consumers create on it.
+	// roleGuarded is a spoke with authorization. Its producers may lack the permission to create a
+	// queue, so it needs the queues that the hub's own consumers create on it.
 	roleGuarded = "guarded"
 	// roleHub is sent from network.RoamingLevel on, on any link and beside another role. The peer
 	// then backs off when the link is lost, so that the spokes do not all return at once.

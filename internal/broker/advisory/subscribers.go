@@ -204,7 +204,7 @@ func (s *subscribers) consumersOf(topic message.Destination, to audience) []*con
 	exact := len(out)
 	for _, w := range s.wildcards {
 		if !to.excludes(w.Consumer) && policy.Matches(w.Topic, topic) &&
-			w.Consumer.Conn().Rights.Has(access.Read, topic) {
+			w.Consumer.Conn().Permissions.Has(access.Read, topic) {
 			out = append(out, w.Consumer)
 		}
 	}
@@ -229,18 +229,18 @@ func (s *subscribers) consumersOf(topic message.Destination, to audience) []*con
 }
 
 func consumerReceives(c *consumer.Consumer, topic message.Destination) bool {
-	return Matches(c.Members(), topic, c.Conn().IsHopwire(), c.Conn().Rights)
+	return Matches(c.Members(), topic, c.Conn().IsHopwire(), c.Conn().Permissions)
 }
 
 // Matches reports whether a subscription to the given names receives an advisory topic. hopwire
 // says that the subscriber is a Hopwire peer, which receives more than ActiveMQ's matching gives.
 func Matches(names []message.Destination, topic message.Destination, hopwire bool,
-	rights *access.Rights) bool {
+	perms *access.Permissions) bool {
 	for _, m := range names {
 		if m == topic || m.IsPattern() && policy.Matches(m, topic) ||
 			hopwire && isWildcardDemand(topic) && policy.Overlap(m, topic) ||
 			hopwire && m.Name == network.TempQueueAdvisory && isReplyDemand(topic) {
-			return m == topic || rights.Has(access.Read, topic)
+			return m == topic || perms.Has(access.Read, topic)
 		}
 	}
 	return false

@@ -132,11 +132,11 @@ type Conn struct {
 	Out    Outbox
 	Remote Remote
 
-	ID        message.ConnectionID
-	ClientID  string
-	Info      *message.ConnectionInfo // without the password
-	Principal message.Principal
-	Rights    *access.Rights
+	ID          message.ConnectionID
+	ClientID    string
+	Info        *message.ConnectionInfo // without the password
+	Principal   message.Principal
+	Permissions *access.Permissions
 	// YieldsClientID means that the client closed the connection during its login, and may have a
 	// newer connection. ClientID is then the connection's id, and not the one that the client gave.
 	YieldsClientID bool

@@ -67,7 +67,7 @@ func (c *Consumer) startBrowser() {
 			}
 			continue
 		}
-		if name.IsAdvisory() || !c.conn.Rights.MayAutoCreate(name) {
+		if name.IsAdvisory() || !c.conn.Permissions.MayAutoCreate(name) {
 			continue
 		}
 		if d := m.dests.Get(name); d.Queue != nil {

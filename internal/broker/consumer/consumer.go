@@ -191,7 +191,7 @@ func (c *Consumer) attachMembers() {
 		case name.IsAdvisory():
 			m.Events.AdvisorySubscribed.Notify(Subscribed{c, name})
 		case name.IsPattern(): // see below
-		case !c.conn.Rights.MayAutoCreate(name):
+		case !c.conn.Permissions.MayAutoCreate(name):
 			m.waiting[name] = append(m.waiting[name], c)
 		default:
 			c.attach(m.dests.Get(name))
@@ -211,7 +211,7 @@ func (c *Consumer) fileWildcards() {
 	c.unfileWildcards()
 	for _, name := range c.members {
 		if name.IsPattern() && !name.IsAdvisory() {
-			c.scope = append(c.scope, c.conn.Rights.Scope(name)...)
+			c.scope = append(c.scope, c.conn.Permissions.Scope(name)...)
 		}
 	}
 	for _, name := range c.scope {
@@ -231,7 +231,7 @@ func (c *Consumer) unfileWildcards() {
 func (c *Consumer) wildcardMatches(name message.Destination) bool {
 	for _, m := range c.members {
 		if m.IsPattern() && !m.IsAdvisory() && c.m.dests.WildcardMatches(m, name) {
-			return c.conn.Rights.MayReceive(name) && !c.m.dests.Steals(c.conn, name)
+			return c.conn.Permissions.MayReceive(name) && !c.m.dests.Steals(c.conn, name)
 		}
 	}
 	return false
@@ -321,7 +321,7 @@ func (c *Consumer) Lookup() message.Lookup {
 
 func (c *Consumer) mayRead(e *queue.Entry) bool {
 	topic := e.Message.Destination
-	return !c.isOutOfScope(topic) && c.conn.Rights.Has(access.Read, topic)
+	return !c.isOutOfScope(topic) && c.conn.Permissions.Has(access.Read, topic)
 }
 
 // isOutOfScope reports whether a topic is outside the one pattern that the user may read. That is

@@ -11,8 +11,8 @@ func (s *Set) SendRetained(cmd *message.SendRetained) {
 	if c == nil || c.browser != nil {
 		return
 	}
-	s.m.dests.EachRetained(cmd.Topic, s.conn.Rights, func(t dest.Target) {
-		if s.conn.Rights.MayReceive(t.Dest.Name) {
+	s.m.dests.EachRetained(cmd.Topic, s.conn.Permissions, func(t dest.Target) {
+		if s.conn.Permissions.MayReceive(t.Dest.Name) {
 			c.GiveRetained(t)
 		}
 	})
@@ -41,7 +41,7 @@ func (c *Consumer) GiveRetained(t dest.Target) {
 func (c *Consumer) queueRetained(t dest.Target) {
 	owner := c.set.m
 	q := owner.dests.Find(c.info.Destination)
-	if q == nil || !c.conn.Rights.MayReceive(t.Dest.Name) {
+	if q == nil || !c.conn.Permissions.MayReceive(t.Dest.Name) {
 		return
 	}
 	m := t.Message.Clone()

@@ -129,7 +129,7 @@ func (s *Set) check(info *message.ConsumerInfo) error {
 	if err := dest.CheckName(info.Destination); err != nil {
 		return err
 	}
-	if err := s.conn.Rights.Check(access.Consume, info.Destination); err != nil {
+	if err := s.conn.Permissions.Check(access.Consume, info.Destination); err != nil {
 		return err
 	}
 	if info.SubscriptionName != "" {
@@ -159,7 +159,7 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 		return message.Errorf(message.InvalidDestination, "a queue browser cannot have a durable"+
 			" subscription")
 	}
-	if err := s.m.dests.CheckMember(info, s.conn.Rights); err != nil {
+	if err := s.m.dests.CheckMember(info, s.conn.Permissions); err != nil {
 		return err
 	}
 	sub := s.m.dests.FindDurable(info.ClientID, info.SubscriptionName)
@@ -167,12 +167,13 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 		return s.checkDurableName(info)
 	}
 	if !sub.Matches(info) {
-		if err := sub.CheckDelete(s.conn.Rights); err != nil {
+		if err := sub.CheckDelete(s.conn.Permissions); err != nil {
 			return err
 		}
 		return sub.CheckFree()
 	}
-	if err := sub.CheckResume(s.conn.Rights); err != nil || sub.IsShared() && sub.Consumer != nil {
+	err := sub.CheckResume(s.conn.Permissions)
+	if err != nil || (sub.IsShared() && sub.Consumer != nil) {
 		return err
 	}
 	return sub.CheckFree()
@@ -181,7 +182,7 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 // checkDurableName keeps a client from creating a subscription that would be in the way of a
 // bridge's. Only an operator of the topic may create the one that the bridge itself would.
 func (s *Set) checkDurableName(info *message.ConsumerInfo) error {
-	r, topic := s.conn.Rights, info.Destination
+	r, topic := s.conn.Permissions, info.Destination
 	key := network.DurableKey{ClientID: info.ClientID, Name: info.SubscriptionName}
 	if r == nil || !key.IsProxy() {
 		return nil
@@ -202,7 +203,7 @@ func (c *Consumer) createDestinations() error {
 	var named []message.Destination
 	for _, m := range c.members {
 		creates := !m.IsPattern() || !c.info.Browser && dests.IsWildcardQueue(m)
-		if !creates || m.IsAdvisory() || len(c.members) > 1 && !c.conn.Rights.MayAutoCreate(m) {
+		if !creates || m.IsAdvisory() || len(c.members) > 1 && !c.conn.Permissions.MayAutoCreate(m) {
 			continue
 		}
 		if err := dests.CheckUse(c.conn, m); err != nil {
@@ -291,7 +292,7 @@ func (s *Set) unsubscribe(name, remark string) error {
 			"No durable subscription exists for clientID: %s and subscriptionName: %s",
 			s.conn.ClientID, name)
 	}
-	if err := sub.CheckDelete(s.conn.Rights); err != nil {
+	if err := sub.CheckDelete(s.conn.Permissions); err != nil {
 		return err
 	}
 	if sub.HandingOver() {

@@ -68,7 +68,7 @@ func (w *clientWatch) MaySee(t dest.Target) bool {
 	if forOneConsumer || forOtherClient {
 		return false
 	}
-	return w.conn.Rights.Has(access.Read, name)
+	return w.conn.Permissions.Has(access.Read, name)
 }
 
 // Show implements Viewer.

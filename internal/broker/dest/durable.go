@@ -154,7 +154,7 @@ func (s *Durable) Refuses(m *message.Message) message.Reason {
 	return ""
 }
 
-// Denies returns why rights or the dispatchPolicy keep a message from the subscription, or "".
+// Denies returns why permissions or the dispatchPolicy keep a message from the subscription, or "".
 func (s *Durable) Denies(m *message.Message) message.Reason {
 	// A wildcard may match unreadable topics.
 	if !s.keeps(m.Destination) {
@@ -206,10 +206,10 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.begin(info)
 	}
 	s.EndDiversion()
-	if rights := c.Conn().Rights; rights == nil { // an operator does not become the owner
+	if perms := c.Conn().Permissions; perms == nil { // an operator does not become the owner
 		s.updateScope()
 	} else if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
-		s.SetRights(rights)
+		s.SetPermissions(perms)
 	}
 	s.Consumer, s.Since = c, r.rt.Mono()
 	s.OnlyUseAt = 0
@@ -291,12 +291,12 @@ func (r *Registry) CreateSelective(name message.Destination, rec store.Subscript
 
 // CreateDurableFor is CreateDurable with a user as the owner. A selector that cannot be parsed
 // keeps every message.
-func (r *Registry) CreateDurableFor(user *access.Rights, name message.Destination,
+func (r *Registry) CreateDurableFor(user *access.Permissions, name message.Destination,
 	rec store.Subscription) {
 	sel, _ := selector.Parse(rec.Selector)
 	s := r.addDurable(name, rec, sel, r.journal.NewID())
 	r.journal.Touch(&s.Dest.State)
-	s.SetRights(user)
+	s.SetPermissions(user)
 }
 
 // addDurable leaves the wildcards unbound until updateScope, when the owner is known.

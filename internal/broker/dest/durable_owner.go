@@ -15,7 +15,7 @@ import (
 
 // On a broker with an authorizer, a durable subscription has an access.Owner: the user of its
 // latest consumer or bridge. A client id proves nothing, so another user may resume or delete the
-// subscription only with the right to read all that it keeps.
+// subscription only with the permission to read all that it keeps.
 //
 // A subscription from an import or an older version has no owner. It keeps everything, and any user
 // that may subscribe to its destination may resume it. A shared subscription has no owner either:
@@ -54,8 +54,8 @@ func (r *Registry) RestoreOwners(records []store.Record, control *access.Control
 	}
 }
 
-// SetRights makes a user the owner. MayResume must have allowed that.
-func (s *Durable) SetRights(r *access.Rights) {
+// SetPermissions makes a user the owner. MayResume must have allowed that.
+func (s *Durable) SetPermissions(r *access.Permissions) {
 	if s.Dest.r.durables.owned && !s.IsShared() {
 		owner := r.NewOwner(s.Dest.Name)
 		owner.Provisional = !s.hasOwner() && !s.mayReadPending(r)
@@ -77,7 +77,7 @@ func (s *Durable) ContinueOwner(owner *access.Owner) {
 
 // confirmOwner ends the provisional state of an owner who may read all that is left.
 func (s *Durable) confirmOwner() {
-	if o := s.owner; o != nil && o.Provisional && s.mayReadPending(o.Rights()) {
+	if o := s.owner; o != nil && o.Provisional && s.mayReadPending(o.Permissions()) {
 		confirmed := *o
 		confirmed.Provisional = false
 		s.setOwner(&confirmed)
@@ -107,7 +107,7 @@ func (s *Durable) OwnerName() string {
 
 func (s *Durable) hasOwner() bool { return s.owner != nil && !s.owner.Provisional }
 
-// keeps reports whether rights let the subscription keep the messages of one of its topics.
+// keeps reports whether permissions let the subscription keep the messages of one of its topics.
 func (s *Durable) keeps(topic message.Destination) bool {
 	if s.owner != nil {
 		return s.owner.Keeps(topic)
@@ -117,12 +117,12 @@ func (s *Durable) keeps(topic message.Destination) bool {
 }
 
 // NeverDelivers reports whether the subscription's messages from a topic are for nobody, because
-// the right to read it was withdrawn after they had arrived.
+// the permission to read it was withdrawn after they had arrived.
 func (s *Durable) NeverDelivers(topic message.Destination) bool {
 	if s.IsShared() {
 		return !s.keeps(topic)
 	}
-	return s.hasOwner() && !s.owner.Rights().Has(access.Read, topic)
+	return s.hasOwner() && !s.owner.Permissions().Has(access.Read, topic)
 }
 
 // kept returns the names and patterns of the topics that the subscription keeps.
@@ -138,7 +138,7 @@ func (s *Durable) kept() (names []string) {
 
 // mayReadPending reports whether a user may read all messages that the subscription has now. It
 // reads none from the store, so it may say no although the user may.
-func (s *Durable) mayReadPending(r *access.Rights) bool {
+func (s *Durable) mayReadPending(r *access.Permissions) bool {
 	q := s.Dest.Queue
 	unreadable := func(h *Binding) bool { return !r.Has(access.Read, h.Topic.Name) }
 	if s.Size() == 0 || !slices.ContainsFunc(s.bindings, unreadable) {
@@ -155,7 +155,7 @@ func (s *Durable) mayReadPending(r *access.Rights) bool {
 }
 
 // MayResume reports whether a user may consume from the subscription, and so become its owner.
-func (s *Durable) MayResume(r *access.Rights) bool {
+func (s *Durable) MayResume(r *access.Permissions) bool {
 	switch {
 	case r == nil || s.owner != nil && r.IsUser(s.owner.User):
 		return true
@@ -168,7 +168,7 @@ func (s *Durable) MayResume(r *access.Rights) bool {
 }
 
 // MayDelete reports whether a user may delete or replace the subscription.
-func (s *Durable) MayDelete(r *access.Rights) bool {
+func (s *Durable) MayDelete(r *access.Permissions) bool {
 	if s.IsShared() {
 		return r.HasAll(access.Read, s.kept())
 	}
@@ -176,8 +176,8 @@ func (s *Durable) MayDelete(r *access.Rights) bool {
 }
 
 // CheckResume returns an error of kind Denied unless a client may consume from the subscription.
-// That of a bridge is only for an operator, who has the admin right too.
-func (s *Durable) CheckResume(r *access.Rights) error {
+// That of a bridge is only for an operator, who has the admin permission too.
+func (s *Durable) CheckResume(r *access.Permissions) error {
 	switch {
 	case r == nil:
 	case !s.Key.IsProxy():
@@ -193,7 +193,7 @@ func (s *Durable) CheckResume(r *access.Rights) error {
 
 // CheckDelete returns an error of kind Denied unless a client may delete or replace the
 // subscription.
-func (s *Durable) CheckDelete(r *access.Rights) error {
+func (s *Durable) CheckDelete(r *access.Permissions) error {
 	switch {
 	case r == nil:
 	case s.Key.IsProxy():
@@ -205,7 +205,7 @@ func (s *Durable) CheckDelete(r *access.Rights) error {
 }
 
 // CheckBridge returns an error of kind Denied unless a bridge may consume from the subscription.
-func (s *Durable) CheckBridge(r *access.Rights) error {
+func (s *Durable) CheckBridge(r *access.Permissions) error {
 	if s.MayResume(r) {
 		return nil
 	}
@@ -221,6 +221,6 @@ func (s *Durable) whyNotReadable() string {
 		" delete it with hopwire remove-durable"
 }
 
-func (s *Durable) deny(r *access.Rights, verb, why string) error {
+func (s *Durable) deny(r *access.Permissions, verb, why string) error {
 	return r.DenyStored(verb+" durable subscription "+s.String(), s.Dest.Name, why)
 }

@@ -12,7 +12,7 @@ import (
 // them that its owner keeps (see access.Confiner). The scope only grows while the broker runs,
 // because a binding also retains the topic's log for the messages that the subscription has.
 
-// UpdateScopes must be called when the rights of users have changed.
+// UpdateScopes must be called when the permissions of users have changed.
 func (r *Registry) UpdateScopes() {
 	for _, s := range r.durables.list {
 		s.updateScope()
@@ -44,8 +44,8 @@ func (s *Durable) updateScope() {
 const logHoldCheck = time.Minute
 
 // logHold keeps the heads of topic logs where they were at the start. A restored subscription may
-// have messages from a time when its owner had more rights, and only reading them all would tell.
-// One hold stands in for a binding between each such subscription and each topic out of its scope.
+// have messages from when its owner had more permissions, and only reading them all would tell. One
+// hold stands in for a binding between each such subscription and each topic out of its scope.
 type logHold struct {
 	r        *Registry
 	sequence int64      // no restored message is newer

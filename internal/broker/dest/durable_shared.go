@@ -17,11 +17,11 @@ import (
 func (s *Durable) IsShared() bool { return s.Key.ClientID == message.SharedClientID }
 
 // CheckMember is Sharing.CheckMember for any consumer of a durable subscription.
-func (r *Registry) CheckMember(info *message.ConsumerInfo, rights *access.Rights) error {
+func (r *Registry) CheckMember(info *message.ConsumerInfo, perms *access.Permissions) error {
 	if info.ClientID != message.SharedClientID {
 		return nil
 	}
-	return r.hooks.Sharing.CheckMember(info, rights)
+	return r.hooks.Sharing.CheckMember(info, perms)
 }
 
 // Members returns the number of members of a shared subscription that are connected here.
@@ -47,8 +47,8 @@ func (s *Durable) Leave(c Consumer) {
 
 // ConnectedMayRead reports whether a connected member may read a topic.
 func (s *Durable) ConnectedMayRead(topic message.Destination) bool {
-	mayRead := func(c Consumer) bool { return c.Conn().Rights.Has(access.Read, topic) }
-	// In a fleet with a right by {user}, the few consumers of the topic lead to its reader at once.
+	mayRead := func(c Consumer) bool { return c.Conn().Permissions.Has(access.Read, topic) }
+	// With a permission by {user}, the few consumers of the topic lead to its reader at once.
 	if d := s.Dest.r.Find(topic); d != nil && len(d.Consumers) < len(s.others) {
 		for _, c := range d.Consumers {
 			if c.Info().SubscriptionName == s.Key.Name && slices.Contains(s.others, c) && mayRead(c) {
@@ -62,7 +62,7 @@ func (s *Durable) ConnectedMayRead(topic message.Destination) bool {
 // MembersMayRead reports whether a member on this broker, connected or not, may read a topic.
 func (s *Durable) MembersMayRead(topic message.Destination) bool {
 	if network.JMSSubscriptionOf(s.Key.Name) != "" {
-		return true // each member has the right to read all of it
+		return true // each member has the permission to read all of it
 	}
 	// The sessions answer from an index, while the connected members are asked one by one.
 	reads, exists := s.Dest.r.hooks.Groups.GroupReads(s.Key.Name, topic)

@@ -52,7 +52,7 @@ type Sharing interface {
 	// WantedElsewhere reports whether members on other brokers receive a topic.
 	WantedElsewhere(s *Durable, topic message.Destination) bool
 	// CheckMember returns why a consumer may not join the shared subscription that it names, or nil.
-	CheckMember(info *message.ConsumerInfo, r *access.Rights) error
+	CheckMember(info *message.ConsumerInfo, r *access.Permissions) error
 	// Loaded is called with each page that a durable subscription has read, before its dispatch.
 	Loaded(s *Durable, page []*queue.Entry)
 }

@@ -219,7 +219,7 @@ func (r *Registry) Find(name message.Destination) *Destination {
 // Exists reports whether there is a destination with that name.
 func (r *Registry) Exists(name message.Destination) bool { return r.Find(name) != nil }
 
-// Get returns the destination with that name and creates it if necessary, without checking rights.
+// Get returns the named destination and creates it if necessary, without checking permissions.
 func (r *Registry) Get(name message.Destination) *Destination {
 	if d := r.Find(name); d != nil {
 		return d
@@ -244,11 +244,11 @@ func (r *Registry) Use(c *conn.Conn, name message.Destination) (*Destination, er
 func (r *Registry) CheckUse(c *conn.Conn, name message.Destination) error {
 	switch {
 	case !name.IsTemp() || r.Exists(name):
-		return c.Rights.CheckAutoCreate(name)
+		return c.Permissions.CheckAutoCreate(name)
 	case name.TempOwner() != c.ID:
 		return r.CheckReachable(name)
 	}
-	return c.Rights.Check(access.Create, name)
+	return c.Permissions.Check(access.Create, name)
 }
 
 // Create creates a destination that does not exist. ownerPath is set for a remote temporary

@@ -76,7 +76,8 @@ func (d *Destination) RetainedOnlyFor(info *message.ConsumerInfo) bool {
 
 // EachRetained calls f with each topic that a name or wildcard matches and that has a retained
 // message, and with that message. It may leave out topics that the user may not read.
-func (r *Registry) EachRetained(pattern message.Destination, user *access.Rights, f func(Target)) {
+func (r *Registry) EachRetained(pattern message.Destination, user *access.Permissions,
+	f func(Target)) {
 	var topics []*Destination
 	if pattern.IsPattern() {
 		topics = r.Candidates(user.Scope(pattern)...)

@@ -8,7 +8,7 @@
 //  2. authorize: the user may send to it. With roamingClients, checkResend then asks the other
 //     brokers about the sends that follow a failover or have an id (dedup_roaming.go), and holds
 //     back those to topics while the broker starts (flow_start.go). It also holds back the message
-//     of a group while another broker has the right to send to that group (flow_recall.go).
+//     of a group while another broker holds the send grant for that group (flow_recall.go).
 //  3. loadDedup: waits until the destination's duplicate-detection records are in memory.
 //  4. awaitSpace: flow control. Blocks or refuses the send if memory, the store, its disk or the
 //     temp store is full (flow.go, flow_blocked.go), or the destination (flow_quota.go).

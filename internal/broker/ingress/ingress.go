@@ -178,8 +178,9 @@ func (in *Ingress) stateOf(d *dest.Destination) *destState {
 	return st
 }
 
-// BridgeRights returns the rights of the user that a bridge acts as, or nil for no restrictions.
-func (in *Ingress) BridgeRights(as *message.Principal, peer message.BrokerID) *access.Rights {
+// BridgePermissions returns the permissions of a bridge's user, or nil for no restrictions.
+func (in *Ingress) BridgePermissions(as *message.Principal,
+	peer message.BrokerID) *access.Permissions {
 	return in.access.ForBridge(as, peer, in.peers)
 }
 
@@ -202,8 +203,8 @@ func (in *Ingress) inspectAndStart(s *Send) {
 	in.start(s)
 }
 
-// SendInternal sends a message that the broker has created. Interceptors, rights, flow control and
-// duplicate detection do not apply.
+// SendInternal sends a message that the broker has created. Interceptors, permissions, flow control
+// and duplicate detection do not apply.
 func (in *Ingress) SendInternal(m *message.Message) {
 	in.run(&Send{in: in, Message: m, Name: m.Destination, internal: true})
 }
@@ -253,9 +254,9 @@ func (in *Ingress) sanitizeFed(s *Send) {
 	m := s.Message
 	if s.Peer == nil || !s.Peer.Hopwire || !in.cfg.Advisories {
 		network.ClearFedQueues(m)
-	} else if r := s.rights(); r != nil {
+	} else if r := s.permissions(); r != nil {
 		network.SetFedQueues(m, slices.DeleteFunc(network.FedQueues(m), func(f network.FedQueue) bool {
-			if f.IsGroup() { // a shared subscription has no rights of its own
+			if f.IsGroup() { // a shared subscription has no permissions of its own
 				return !r.Has(access.Write, m.Destination)
 			}
 			return !r.Has(access.Write, f.Queue) || !r.Has(access.Read, dest.ConsumerAdvisory(f.Queue))

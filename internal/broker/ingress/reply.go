@@ -263,7 +263,8 @@ func (in *Ingress) createTemps(c *conn.Conn, to message.Destination) {
 	for _, name := range to.Split() {
 		if name.IsTemp() && !in.dests.Exists(name) &&
 			(in.expectedFor(name) == 0 || in.peering.ForwardsStatically(name)) &&
-			c.Rights.Check(access.Send, name) == nil && c.Rights.Check(access.Create, name) == nil {
+			c.Permissions.Check(access.Send, name) == nil &&
+			c.Permissions.Check(access.Create, name) == nil {
 			d := in.dests.Get(name)
 			d.Own(c)
 			d.Temp.CreatedBySend = name.TempOwner() != c.ID
@@ -276,7 +277,7 @@ func (in *Ingress) createTemps(c *conn.Conn, to message.Destination) {
 func (in *Ingress) createRelayTemp(s *Send) {
 	to := s.Name
 	if in.cfg.CreateTemps && to.IsTemp() && !to.IsComposite() && dest.CheckName(to) == nil &&
-		in.peering.ForwardsStatically(to) && s.rights().Check(access.Create, to) == nil {
+		in.peering.ForwardsStatically(to) && s.permissions().Check(access.Create, to) == nil {
 		in.peering.RemoteTemp(to, s.Peer.ID).Temp.CreatedBySend = true
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// A scheduled message passes all steps of a send, so that its sender's rights are checked and a
-// resend is recognised. The last step stores it as a job instead of delivering it.
+// A scheduled message passes all steps of a send, so that its sender's permissions are checked and
+// a resend is recognised. The last step stores it as a job instead of delivering it.
 
 // Scheduler is implemented by package scheduler.
 type Scheduler interface {
@@ -31,8 +31,8 @@ type Scheduler interface {
 	// Schedule stores a message of purpose Later in the open write group. It returns when that is
 	// first due, in ms since 1970.
 	Schedule(m *message.Message) (due int64)
-	// Manage executes a message of purpose Management with the rights of its sender. It calls done
-	// when the effect is durable.
+	// Manage executes a message of purpose Management with the permissions of its sender. It calls
+	// done when the effect is durable.
 	Manage(m *message.Message, from Origin, done func(error))
 }
 
@@ -167,8 +167,8 @@ func HasSchedule(m *message.Message) bool {
 }
 
 // CheckSend returns the error with which a user's send to a destination would be refused for its
-// name or for lack of rights.
-func (in *Ingress) CheckSend(to message.Destination, by *access.Rights) error {
+// name or for lack of permissions.
+func (in *Ingress) CheckSend(to message.Destination, by *access.Permissions) error {
 	if err := in.checkSendable(to); err != nil {
 		return err
 	}

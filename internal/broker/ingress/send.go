@@ -157,24 +157,24 @@ func (in *Ingress) authorize(s *Send) outcome {
 	return finished
 }
 
-// Authorize refuses the send unless its user has the right, and reports whether the user has.
+// Authorize refuses the send unless its user has the permission, and reports whether the user has.
 func (s *Send) Authorize() bool {
-	err := s.rights().CheckSend(s.Message.Destination)
+	err := s.permissions().CheckSend(s.Message.Destination)
 	if err != nil {
 		s.Refuse(err)
 	}
 	return err == nil
 }
 
-func (s *Send) rights() *access.Rights { return s.in.RightsOf(s.Origin) }
+func (s *Send) permissions() *access.Permissions { return s.in.PermissionsOf(s.Origin) }
 
-// RightsOf returns the rights of a sender, or nil if it may do everything.
-func (in *Ingress) RightsOf(from Origin) *access.Rights {
+// PermissionsOf returns the permissions of a sender, or nil if it may do everything.
+func (in *Ingress) PermissionsOf(from Origin) *access.Permissions {
 	switch {
 	case from.Conn != nil:
-		return from.Conn.Rights
+		return from.Conn.Permissions
 	case from.Peer != nil:
-		return in.BridgeRights(from.Peer.As, from.Peer.ID)
+		return in.BridgePermissions(from.Peer.As, from.Peer.ID)
 	}
 	return nil
 }

@@ -141,10 +141,10 @@ func (sd *Sender) checkProducer(info *message.ProducerInfo) error {
 	if err := dest.CheckName(to); err != nil {
 		return err
 	}
-	if err := c.Rights.Check(access.Send, to); err != nil || !to.IsComposite() {
+	if err := c.Permissions.Check(access.Send, to); err != nil || !to.IsComposite() {
 		return err
 	}
-	return c.Rights.CheckAutoCreate(to)
+	return c.Permissions.CheckAutoCreate(to)
 }
 
 // CloseProducer executes the RemoveInfo of a producer.
@@ -209,9 +209,9 @@ func (sd *Sender) remove(p *Producer) {
 // Send takes a message from a client or from a peer's bridge.
 func (sd *Sender) Send(m *message.Message) { sd.SendIf(m, nil) }
 
-// SendWill sends a message on behalf of a client whose connection has closed. The client's rights
-// apply, unless its user has been removed since; then the message is dropped. settled is called in
-// the write group of the message, or when it is refused.
+// SendWill sends a message on behalf of a client whose connection has closed. The client's
+// permissions apply, unless its user has been removed since; then the message is dropped. settled
+// is called in the write group of the message, or when it is refused.
 func (sd *Sender) SendWill(m *message.Message, settled func()) {
 	in, c := sd.in, sd.conn
 	if c.Principal.IsOutdated() {

@@ -137,7 +137,7 @@ func (j *judge) failingOf(s *failure.Series) Failing {
 	f.Peer = s.Peer
 	f.DeniesConsumer = s.Reason == message.AccessDenied && slices.ContainsFunc(
 		j.Access.Refusals(f.Dest),
-		func(r access.Refusal) bool { return r.Right == access.Read && !r.IsBridge })
+		func(r access.Refusal) bool { return r.Permission == access.Read && !r.IsBridge })
 	if peer, at := j.Ingress.LastUnknownRequester(); s.Reason == message.TempGone && at > 0 &&
 		s.Last-at < time.Minute {
 		f.Peer = j.Peers.Name(peer)

@@ -141,7 +141,7 @@ func (s *Set) decides(tx *Tx) {
 
 func (s *Set) handleXA(cmd *message.TransactionInfo) {
 	c, tx := s.conn, s.m.branches[cmd.ID]
-	switch denied := s.checkRights(tx); {
+	switch denied := s.checkPermissions(tx); {
 	case denied != nil:
 		c.Answer(cmd, denied)
 	case cmd.Type == message.Recover:

@@ -155,7 +155,7 @@ func (c *Cluster) writeAdded(before int, edited []file, now time.Time) (Result, 
 }
 
 // commonFiles reads the files that all hosts share from the folder of the oldest host, so that a
-// new host gets the users, rights and policies that were added there.
+// new host gets the users, permissions and policies that were added there.
 func (c *Cluster) commonFiles() (files []file, err error) {
 	first := c.ConfigFile(c.Hosts[0])
 	if _, err := os.Stat(first); errors.Is(err, fs.ErrNotExist) {

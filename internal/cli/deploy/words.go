@@ -200,11 +200,11 @@ func userChanges(old, now *config.SimpleAuth, connections map[string]int) (all [
 	return all
 }
 
-func permissionsOf(b *config.Broker) map[string][]config.Rights {
-	all := map[string][]config.Rights{}
+func permissionsOf(b *config.Broker) map[string][]config.Permissions {
+	all := map[string][]config.Permissions{}
 	if b.Authorization != nil {
 		for _, e := range b.Authorization.Entries {
-			all[e.Destination.String()] = append(all[e.Destination.String()], e.Rights)
+			all[e.Destination.String()] = append(all[e.Destination.String()], e.Permissions)
 		}
 	}
 	return all

@@ -144,7 +144,7 @@ func (c *cleanup) remove(ctx context.Context, a *application, d *client.Destinat
 			case err == nil:
 				delete(failures, broker)
 			case isDenial(err) && a.skipped != "":
-				// Without that right, the application could not create the destination either.
+				// Without that permission, the application could not create the destination either.
 			case isDenial(err):
 				failures[broker] = err
 			default:
@@ -160,7 +160,7 @@ func (c *cleanup) remove(ctx context.Context, a *application, d *client.Destinat
 	}
 }
 
-// isDenial reports whether a broker has refused something for lack of a right.
+// isDenial reports whether a broker has refused something for lack of a permission.
 func isDenial(err error) bool {
 	refusal, is := errors.AsType[*client.BrokerError](err)
 	return is && strings.Contains(refusal.Class, "Security")

@@ -69,7 +69,7 @@ func (r *requester) open(ctx context.Context, to *client.Destination) (err error
 	if r.replyTo, err = r.conn.TempQueue(ctx); err != nil {
 		return err
 	}
-	// The responders have the same login, so this shows whether they have the right to reply.
+	// The responders have the same login, so this shows whether they have the permission to reply.
 	if r.toItself, err = r.session.Producer(ctx, r.replyTo); err != nil {
 		return err
 	}

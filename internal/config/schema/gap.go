@@ -52,7 +52,7 @@ var (
 		"use <replicatedStore>, or let both brokers share one store directory")
 	noMessageRules = unserved("every client gets every message that it may consume",
 		"restrict access by destination with <authorizationPlugin>")
-	noExternalRights = unserved("every user could read, write and create every destination",
+	noExternalPermissions = unserved("every user could read, write and create every destination",
 		"list the rights in <authorizationMap>")
 	alwaysSynced = differs("a persistent send is confirmed only after a sync, which takes longer",
 		"for the old rate, send asynchronously or in transactions")

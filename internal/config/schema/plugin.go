@@ -66,15 +66,15 @@ var pluginElements = []*Element{
 		Attributes: slices.Concat([]Attribute{
 			attr("queue", Text, "", Supported, "names or patterns of queues, separated by commas"),
 			attr("topic", Text, "", Supported, "names or patterns of topics, separated by commas"),
-			attr("tempQueue", Text, "", NoEffect, tempRights),
-			attr("tempTopic", Text, "", NoEffect, tempRights),
-		}, rightAttributes), Properties: []Property{one("destination", Supported,
+			attr("tempQueue", Text, "", NoEffect, tempPermissions),
+			attr("tempTopic", Text, "", NoEffect, tempPermissions),
+		}, permissionAttributes), Properties: []Property{one("destination", Supported,
 			"in place of queue or topic", "queue", "topic")}},
 	{Name: "tempDestinationAuthorizationEntry", Doc: "rights to all temporary destinations",
-		Attributes: slices.Concat(rightAttributes, tolerated(Text,
+		Attributes: slices.Concat(permissionAttributes, tolerated(Text,
 			"queue topic tempQueue tempTopic destination"))},
 	missingElement("simpleAuthorizationMap", Restricts, "rights given as Java objects",
-		noExternalRights),
+		noExternalPermissions),
 	plainLDAPMap,
 	cachedLDAPMap,
 	{Name: "statisticsBrokerPlugin", Doc: "replies to messages that ask for counters"},
@@ -131,11 +131,11 @@ var jaasAttributes = []Attribute{
 		"unless -Djava.security.auth.login.config names another file"),
 }
 
-const tempRights = "as in ActiveMQ, only tempDestinationAuthorizationEntry applies to temporary " +
-	"destinations"
+const tempPermissions = "as in ActiveMQ, only tempDestinationAuthorizationEntry applies to " +
+	"temporary destinations"
 
-// rightAttributes grant the rights of an authorization entry.
-var rightAttributes = []Attribute{
+// permissionAttributes grant the permissions of an authorization entry.
+var permissionAttributes = []Attribute{
 	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Supported, "the Java class "+
 		"of the names. With JAAS, UserPrincipal names users and Karaf's RolePrincipal names groups. "+
 		"Other classes match nobody"),

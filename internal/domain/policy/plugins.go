@@ -11,7 +11,7 @@ import (
 // Plugins are the settings of the plugins that rewrite, log or discard messages. The zero value
 // switches all of them off.
 type Plugins struct {
-	Wildcards *WildcardRights // wildcardAuthorizationPlugin; nil without
+	Wildcards *WildcardPermissions // wildcardAuthorizationPlugin; nil without
 	// ForcePersistent is the persistenceFlag of the forcePersistencyModeBrokerPlugin.
 	ForcePersistent *bool
 	DiscardDLQ      *DiscardDLQ

@@ -105,7 +105,7 @@ func (p *peer) refused(a codec.Attach, condition codec.Condition, part string) {
 	p.send(&codec.Detach{Handle: handle, Closed: true})
 }
 
-func TestRightsApplyToLinksAndToRelayedMessages(t *testing.T) {
+func TestPermissionsApplyToLinksAndToRelayedMessages(t *testing.T) {
 	b := start(t, "", guarded)
 	publish(t, b, "q", "private")
 	p := dial(t, b).open("guest", container("guest"))

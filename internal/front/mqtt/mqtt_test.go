@@ -184,7 +184,7 @@ func TestARefusedConnectGetsItsCodeAndExecutesNothing(t *testing.T) {
 	c.Expect(raw.Ack(raw.ConnAck, 0), raw.Ack(raw.PubAck, 1))
 }
 
-func TestRightsApplyToPublishesSubscriptionsWillsAndRetainedMessages(t *testing.T) {
+func TestPermissionsApplyToPublishesSubscriptionsWillsAndRetainedMessages(t *testing.T) {
 	b := start(t, "", users)
 	admin := b.open(raw.Login{User: "admin", Password: "a"})
 	admin.Publish(raw.QoS1|raw.Retain, "secret", "kept")
@@ -411,7 +411,7 @@ func TestAPersistentSessionResumesWithoutSubscribing(t *testing.T) {
 	})
 }
 
-func TestDeletingTheQueueOfASessionNeedsTheAdminRight(t *testing.T) {
+func TestDeletingTheQueueOfASessionNeedsTheAdminPermission(t *testing.T) {
 	b := start(t, virtualOption, strings.Replace(users, "<authorizationEntries>",
 		`<authorizationEntries>
 		<authorizationEntry queue="&gt;" read="*" write="admins" admin="admins"/>`, 1))

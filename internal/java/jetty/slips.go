@@ -12,7 +12,7 @@ import (
 )
 
 // Slips finds the lines of a realm's file that are valid, but probably not what was meant. roles
-// are those that give a right. No result quotes what follows a name, which may be a password.
+// are those that give a permission. No result quotes what follows a name, which may be a password.
 func Slips(data []byte, roles []string) (slips []advice.Advice) {
 	lines, repeated := properties.DecodeWithRepeats(strings.TrimPrefix(string(data), "\uFEFF"))
 	slices.Sort(repeated)

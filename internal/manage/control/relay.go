@@ -107,7 +107,7 @@ func relayedHeader(r *http.Request, from Origin) http.Header {
 }
 
 // ServeRelayed answers the request that a member relays on a connection, and closes that. serve
-// gets the request with the operator and the rights in its context.
+// gets the request with the operator and the permissions in its context.
 func ServeRelayed(c net.Conn, member string,
 	serve func(http.ResponseWriter, *http.Request, Origin)) {
 	l := &oneConnection{conn: c, ended: make(chan struct{})}

@@ -65,7 +65,7 @@ func (c *Client) readReport(ctx context.Context, query operate.ReportQuery,
 }
 
 // OnConnection returns a client for one request to another member, which answers with ServeRelayed.
-// The request carries the operator and the rights of its context.
+// The request carries the operator and the permissions of its context.
 func OnConnection(name string, conn net.Conn, from Origin) *Client {
 	c := &Client{Name: name}
 	c.http.Transport = relayingTransport{from: from, next: &http.Transport{DisableKeepAlives: true,

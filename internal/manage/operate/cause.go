@@ -438,7 +438,7 @@ func (d *diagnosis) deniedConsumer() *manage.Refusal {
 	for _, name := range append([]string{d.at.Broker}, slices.Sorted(maps.Keys(d.byName))...) {
 		x := d.byName[name].Explanation
 		for i := 0; x != nil && i < len(x.Refused); i++ {
-			if r := &x.Refused[i]; r.Right == manage.ReadRight && !r.IsBridge {
+			if r := &x.Refused[i]; r.Right == manage.ReadPermission && !r.IsBridge {
 				return r
 			}
 		}

@@ -11,7 +11,7 @@ import (
 // FailureView says how the findings about a broker's failures are worded.
 type FailureView struct {
 	Broker  string
-	Reloads bool // the broker applies changed rights without a restart
+	Reloads bool // the broker applies changed permissions without a restart
 	Details bool // the reader may see users and hosts
 	// OneWay has the peers whose bridges bring messages, while no bridge leads back to them.
 	OneWay []manage.ExplanationOfWay

@@ -56,7 +56,7 @@ func withValues(original *manage.Explanation) *manage.Explanation {
 	}
 	for i := range x.Refused {
 		if r := &x.Refused[i]; r.Right == "" && strings.HasPrefix(r.What, "read from ") {
-			r.Right, r.IsBridge = manage.ReadRight, strings.HasPrefix(r.Who, "bridge ")
+			r.Right, r.IsBridge = manage.ReadPermission, strings.HasPrefix(r.Who, "bridge ")
 		}
 	}
 	if len(x.Advice) == 0 {

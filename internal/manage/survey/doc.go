@@ -18,11 +18,11 @@
 // once in each direction. A report lists the broker's peers, from which the first broker knows
 // whose reports are missing when its time is up.
 //
-// # Rights
+// # Permissions
 //
-// Each broker applies the rights of the link's user to what it sends over that link, including the
-// reports of other brokers (rights.go). A peer's commands are untrusted: their number and size are
-// limited, and nothing in a report is used except as text for an operator.
+// Each broker applies the permissions of the link's user to what it sends over that link, including
+// the reports of other brokers (permissions.go). A peer's commands are untrusted: their number and
+// size are limited, and nothing in a report is used except as text for an operator.
 //
 // # Threads
 //

@@ -97,7 +97,7 @@ func (s *Surveyor) serve(ctx context.Context, from *link, c command) {
 	var refusal *Report
 	var scope scope
 	if s.host.Call(ctx, func() {
-		// A refusal leaves the id unseen, because the question may also arrive with more rights.
+		// A refusal leaves the id unseen, because the question may also arrive with more permissions.
 		if scope, refusal = s.scopeOf(from.Channel, &r.question); refusal == nil {
 			r.begin(text, from)
 		}

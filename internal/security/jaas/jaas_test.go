@@ -99,7 +99,7 @@ func TestOnlyListedUsersWithTheirPasswordsGetIn(t *testing.T) {
 	}
 }
 
-func TestCheckFindsTheFilesThatGiveAUserNoRights(t *testing.T) {
+func TestCheckFindsTheFilesThatGiveAUserNoPermissions(t *testing.T) {
 	const users = "admin=a\nanalyst=b\n"
 	for _, c := range []struct{ users, groups, want string }{
 		{users, "admins=admin\nreports=analyst,admin,\nnone=", ""},

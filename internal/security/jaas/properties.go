@@ -94,7 +94,7 @@ func parsePasswords(values map[string]string, warn warnFunc) passwords {
 }
 
 // parseGroups reads lines of the form group=user,user. ActiveMQ does not trim the names, and doing
-// so here would give users rights that they do not have there.
+// so here would give users permissions that they do not have there.
 func parseGroups(values map[string]string, warn warnFunc) memberships {
 	groups := memberships{}
 	for _, group := range slices.Sorted(maps.Keys(values)) {

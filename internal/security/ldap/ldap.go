@@ -2,8 +2,8 @@
 // LDAPLoginModule. A login opens a connection, searches the user's entry as the broker's account,
 // binds as that entry, and searches its groups as the broker's account again.
 //
-// Rights (rights.go) keeps a copy of the rights in a directory, for both of ActiveMQ's LDAP
-// authorization maps. Each load opens a connection and reads all of them.
+// Permissions (permissions.go) keeps a copy of the permissions in a directory, for both of
+// ActiveMQ's LDAP authorization maps. Each load opens a connection and reads all of them.
 package ldap
 
 import (

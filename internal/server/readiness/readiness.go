@@ -2,7 +2,7 @@
 // now, and which peers of its bridges it would reach. The member reports that to the
 // others.
 //
-// Users, rights and policies are reported as digests. Each is an HMAC with the members'
+// Users, permissions and policies are reported as digests. Each is an HMAC with the members'
 // securityToken, so a password cannot be tested against it without that token, whose holder may do
 // anything to the group anyway. Without a token, passwords are left out. No command, route or log
 // shows a digest.
@@ -37,7 +37,7 @@ const period = time.Second
 const (
 	users     = "users"
 	httpUsers = "HTTP users"
-	rights    = "rights"
+	perms     = "rights" // members compare digests by name, so this one keeps its released name
 	policies  = "policies"
 )
 
@@ -141,7 +141,7 @@ func (w *Watcher) update(ctx context.Context) {
 	if b != w.digested {
 		w.digested = b
 		w.ofConfig = map[string]string{users: w.digest(w.describeUsers(b.Auth)),
-			rights: w.digest(describeRights(b.Authorization)), policies: w.digest(b.DescribePolicies())}
+			perms: w.digest(describePermissions(b.Authorization)), policies: w.digest(b.DescribePolicies())}
 	}
 	r := &member.Readiness{InvalidFile: !isValid, Digests: maps.Clone(w.ofConfig)}
 	r.ClosedPort = w.sources.HasClosedPort != nil && w.sources.HasClosedPort()
@@ -203,11 +203,11 @@ func (w *Watcher) describeUsers(a *config.SimpleAuth) (lines []string) {
 	return append(lines, fmt.Sprintf("%t %q %q", a.Anonymous, a.AnonymousUser, a.AnonymousGroup))
 }
 
-func describeRights(a *config.Authorization) []string {
+func describePermissions(a *config.Authorization) []string {
 	if a == nil {
 		return nil
 	}
-	describe := func(subject string, r *config.Rights) string {
+	describe := func(subject string, r *config.Permissions) string {
 		if r == nil {
 			return subject
 		}
@@ -217,7 +217,7 @@ func describeRights(a *config.Authorization) []string {
 	lines := []string{fmt.Sprint(a.LDAP != nil), describe("default", a.Default),
 		describe("temp", a.Temp)}
 	for i := range a.Entries {
-		lines = append(lines, describe(a.Entries[i].Destination.String(), &a.Entries[i].Rights))
+		lines = append(lines, describe(a.Entries[i].Destination.String(), &a.Entries[i].Permissions))
 	}
 	return lines
 }

@@ -64,7 +64,7 @@ func TestEachChangeShowsInItsOwnDigest(t *testing.T) {
 		"group in a file":     {"t", modules, "a=app", "b=app", users},
 		"comment in a file":   {"t", modules, "a=app", "# note\na = app", ""},
 		"console's password":  {"t", simple, "key,", "other,", httpUsers},
-		"right":               {"t", simple, `write="a"`, `write="b"`, rights},
+		"right":               {"t", simple, `write="a"`, `write="b"`, perms},
 		"policy":              {"t", simple, "1 mb", "2 mb", policies},
 		"no token":            {"", simple, "first", "second", ""},
 		"no token, in a file": {"", modules, "first", "second", ""},

@@ -128,10 +128,10 @@ var networkCases = []struct {
 	{"clients that roam", false,
 		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: balancing}}, nil},
 	{"clients that roam under rights", false,
-		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: anyRights}},
+		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: anyPermissions}},
 		[]string{"clients-stay 1.xml:1: but no peerGroups"}},
 	{"clients that roam under rights, among named peers", false, []testBroker{
-		{name: "a", attributes: `roamingClients="true" peerGroups="g"`, inside: anyRights}}, nil},
+		{name: "a", attributes: `roamingClients="true" peerGroups="g"`, inside: anyPermissions}}, nil},
 	{"a star with --one-hop whose clients roam", true, []testBroker{
 		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}},
 		{name: "b", attributes: `roamingClients="true"`},
@@ -334,7 +334,7 @@ func TestEverySpokeOfALargeHubIsNamedAsNewlyReachable(t *testing.T) {
 	}
 }
 
-const anyRights = `<plugins><simpleAuthenticationPlugin><users>` +
+const anyPermissions = `<plugins><simpleAuthenticationPlugin><users>` +
 	`<authenticationUser username="u" password="a long secret" groups="g"/></users>` +
 	`</simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap><authorizationEntries>` +
 	`<authorizationEntry topic="ActiveMQ.Advisory.>" read="g" write="g" admin="g"/>` +

@@ -45,7 +45,7 @@ var productionItems = []struct {
 	{ProductionLimits, "systemUsage limits the memory and the disk", usageIsLimited},
 	{ProductionEncryption, "connections between machines have TLS", connectionsAreEncrypted},
 	{ProductionLogin, "ports beyond loopback need a login that is hard to guess", clientsLogIn},
-	{ProductionRights, "ports beyond loopback are under rights", rightsAreInForce},
+	{ProductionRights, "ports beyond loopback are under rights", permissionsAreInForce},
 	{ProductionPeers, "beyond loopback, only peerGroups may open a bridge", peersAreNamed},
 	{ProductionConsole, "the file's console has a login, and TLS beyond loopback", consoleIsClosed},
 	{ProductionSecrets, "other users of the machine cannot read the secrets", secretsArePrivate},
@@ -192,7 +192,7 @@ func databaseAllowsClearText(d *config.Database) bool {
 		slices.ContainsFunc(d.Hosts, func(h datasource.Host) bool { return !onLoopback(h.Name) })
 }
 
-func rightsAreInForce(f *File) []Finding {
+func permissionsAreInForce(f *File) []Finding {
 	b := f.Config.Broker()
 	if b.Authorization != nil || len(reachable(b)) == 0 {
 		return nil

@@ -148,7 +148,7 @@ func weakConsoleUsers(w *config.Web) (users []string) {
 	return users
 }
 
-// directoriesInClearText finds the login modules and the rights that use LDAP without TLS.
+// directoriesInClearText finds the login modules and the permissions that use LDAP without TLS.
 func directoriesInClearText(b *config.Broker) (out []Finding) {
 	for _, m := range passwordModules(b.JAAS) {
 		if dialsPlainLDAP(m.Options) {

@@ -285,7 +285,7 @@ func Check(c *config.Broker, compat int) error {
 		add(c.Pos, "simpleAuthenticationPlugin: ", err)
 	}
 	if a := c.Authorization; a != nil && a.LDAP != nil {
-		_, err := LDAPRights(a.LDAP)
+		_, err := LDAPPermissions(a.LDAP)
 		add(a.LDAP.Pos, "rights from LDAP: ", err)
 	}
 	if len(problems) == 0 {

@@ -17,25 +17,25 @@ import (
 
 // Authorizer returns the authorizer for an authorizationPlugin.
 func Authorizer(a *config.Authorization) *security.Map {
-	m := &security.Map{Default: rightsOf(a.Default), Temp: rightsOf(a.Temp)}
+	m := &security.Map{Default: permissionsOf(a.Default), Temp: permissionsOf(a.Temp)}
 	for _, e := range a.Entries {
 		m.Entries = append(m.Entries, security.Entry{Destination: e.Destination,
-			Rights: *rightsOf(&e.Rights)})
+			Permissions: *permissionsOf(&e.Permissions)})
 	}
 	return m
 }
 
-// LDAPRights returns the reader of the rights in a directory. It does not connect.
-func LDAPRights(l *config.LDAPRights) (*ldap.Rights, error) {
-	return ldap.NewRights(ldap.RightsOptions{Cached: l.Cached, Attributes: l.Attributes(),
+// LDAPPermissions returns the reader of the permissions in a directory. It does not connect.
+func LDAPPermissions(l *config.LDAPPermissions) (*ldap.Permissions, error) {
+	return ldap.NewPermissions(ldap.PermissionsOptions{Cached: l.Cached, Attributes: l.Attributes(),
 		Refresh: l.Refresh, TLS: directoryTLS(l.TrustStore)})
 }
 
-func rightsOf(r *config.Rights) *security.Rights {
+func permissionsOf(r *config.Permissions) *security.Permissions {
 	if r == nil {
 		return nil
 	}
-	return &security.Rights{Read: r.Read, Write: r.Write, Admin: r.Admin, OfUsers: r.OfUsers}
+	return &security.Permissions{Read: r.Read, Write: r.Write, Admin: r.Admin, OfUsers: r.OfUsers}
 }
 
 // Authenticator returns the authenticator for a simpleAuthenticationPlugin.
@@ -72,10 +72,10 @@ func directoryTLS(f keystore.Files) ldap.TLSConfig {
 
 // LocalUser returns the user as which a networkConnector's bridges act on their own broker, if that
 // has an authorizationPlugin and no JAAS. users is nil without authentication. An unknown user has
-// only the rights that everybody has, and is outdated once the login would succeed.
+// only the permissions that everybody has, and is outdated once the login would succeed.
 func LocalUser(n *config.Network, users *security.Simple) *message.Principal {
 	if users == nil {
-		return &message.Principal{} // without authentication nobody has any right
+		return &message.Principal{} // without authentication nobody has any permission
 	}
 	login := access.Login{UserName: n.UserName, Password: n.Password}
 	p, err := users.Authenticate(login)

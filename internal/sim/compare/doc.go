@@ -42,8 +42,8 @@
 //	    Polls without waiting until the network has delivered all that one broker has.
 //	unsubscribe A d
 //	intrude ledger/d on=b [own|unsubscribe]
-//	    A user without rights connects with the client id of a durable subscription, and tries to
-//	    open it, to replace it by one of its own topic, or to remove it.
+//	    A user without permissions connects with the client id of a durable subscription, and tries
+//	    to open it, to replace it by one of its own topic, or to remove it.
 //	temporary A as=T1 · delete T1
 //	    Creates a temporary queue with a listener; deletes it.
 //	send A queue://Q|topic://T|T1 [n=3] [color=red] [groups=2] [scheduled] [expires=2s]

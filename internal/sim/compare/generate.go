@@ -48,7 +48,7 @@ const (
 	Expiry       Feature = "expiry"
 	Rejecting    Feature = "rejecting" // consumers with maximumRedeliveries=0
 	Lists        Feature = "lists"     // connectors have destination lists
-	Refusals     Feature = "refusals"  // a user without rights asks for durable subscriptions
+	Refusals     Feature = "refusals"  // a user without permissions asks for durable subscriptions
 	Files        Feature = "files"     // the settings of the files that Hopwire gives its users
 	Hubs         Feature = "hubs"
 	Pools        Feature = "pools"     // one thread sends over several connections in turn

@@ -256,7 +256,7 @@ func (g *game) unsubscribe(s step) (played bool) {
 	return true
 }
 
-// intrude lets a user without rights ask for another's durable subscription.
+// intrude lets a user without permissions ask for another's durable subscription.
 func (g *game) intrude(s step) (played bool) {
 	from := g.source(s.word(1))
 	if from == nil || from.durable == "" || from.hasEnded || from.isUncertain {

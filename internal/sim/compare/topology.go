@@ -103,8 +103,8 @@ const rules = `
 </virtualDestinations></virtualDestinationInterceptor><mirroredQueue prefix="Mirror."/>
 </destinationInterceptors>`
 
-// rights are the users of a network with the flag rights. Each has its name as its password.
-const rights = `
+// perms are the users of a network with the flag rights. Each has its name as its password.
+const perms = `
 <plugins><simpleAuthenticationPlugin><users>
 <authenticationUser username="app" password="app" groups="apps"/>
 <authenticationUser username="guest" password="guest" groups="guests"/>
@@ -136,7 +136,7 @@ func (t *topology) configuration(broker, roaming string, file shipped.Settings) 
 	var xml string
 	if t.settings.has("rights") {
 		options += " peerGroups=peers"
-		xml += rights
+		xml += perms
 	}
 	if where := t.settings.option("rules"); where == "all" || where == broker {
 		xml += rules

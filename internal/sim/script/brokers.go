@@ -49,47 +49,47 @@ func (s *Script) broker(l line) error {
 		return errors.New("a broker needs a unique name")
 	}
 	var err error
-	if c.Rights, err = rightsOf(l.option("rights", "")); err != nil {
+	if c.Permissions, err = permissionsOf(l.option("rights", "")); err != nil {
 		return err
 	}
 	if c.File, err = s.fileOf(l); err != nil {
 		return err
 	}
-	s.rights[c.Name] = c.Rights
+	s.perms[c.Name] = c.Permissions
 	return s.awaitMaster(s.w.Broker(c))
 }
 
-// rightsOf parses (user:letters:pattern,...). An entry without letters restricts the user and
+// permissionsOf parses (user:letters:pattern,...). An entry without letters restricts the user and
 // grants nothing.
-func rightsOf(text string) (sim.Rights, error) {
+func permissionsOf(text string) (sim.Permissions, error) {
 	if text == "" {
 		return nil, nil
 	}
-	rights := sim.Rights{}
+	perms := sim.Permissions{}
 	for one := range strings.SplitSeq(text, ",") {
-		if err := give(rights, strings.TrimSpace(one)); err != nil {
+		if err := give(perms, strings.TrimSpace(one)); err != nil {
 			return nil, err
 		}
 	}
-	return rights, nil
+	return perms, nil
 }
 
-func give(rights sim.Rights, text string) error {
+func give(perms sim.Permissions, text string) error {
 	f := strings.SplitN(text, ":", 3)
 	if len(f) != 3 {
 		return fmt.Errorf("write user:rwa:pattern, not %q", text)
 	}
-	rights[f[0]] = append(rights[f[0]], sim.Grant{Letters: f[1], To: destination(f[2])})
+	perms[f[0]] = append(perms[f[0]], sim.Grant{Letters: f[1], To: destination(f[2])})
 	return nil
 }
 
-// grant gives a user another right on a broker, from that broker's next start on.
+// grant gives a user another permission on a broker, from that broker's next start on.
 func (s *Script) grant(l line) error {
-	rights := s.rights[l.word(0)]
-	if rights == nil {
+	perms := s.perms[l.word(0)]
+	if perms == nil {
 		return fmt.Errorf("broker %q has no rights", l.word(0))
 	}
-	return give(rights, l.word(1))
+	return give(perms, l.word(1))
 }
 
 // shortNames are abbreviations of frequently used networkConnector attributes.

@@ -292,7 +292,7 @@ func (s *Script) departures(l line) error {
 	return nil
 }
 
-// detail returns the error text behind a refusal for lack of rights or TTL.
+// detail returns the error text behind a refusal for lack of permissions or TTL.
 func detail(c *bridge.Connector, d message.Destination, why message.Reason) string {
 	switch why {
 	case message.RemoteDenied, message.AccessDenied, message.TTLConsumer:

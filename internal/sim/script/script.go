@@ -132,7 +132,7 @@ type Script struct {
 	sender   map[string]*sim.Client    // by name
 	numbers  map[message.MessageID]int // in the order of sending; number 3 is printed as m3
 	captured []capture
-	rights   map[string]sim.Rights // by broker
+	perms    map[string]sim.Permissions // by broker
 
 	outboxes   map[string]*outbox    // each is among the senders too
 	requesters map[string]*requester // each is among the clients too
@@ -189,7 +189,7 @@ type Options struct {
 func New(o Options) *Script {
 	s := &Script{opt: o, clients: map[string]*client{}, devices: map[string]*sim.Device{},
 		sender: map[string]*sim.Client{}, numbers: map[message.MessageID]int{},
-		rights: map[string]sim.Rights{}, tails: map[string]*sim.Tail{}}
+		perms: map[string]sim.Permissions{}, tails: map[string]*sim.Tail{}}
 	s.outboxes = map[string]*outbox{}
 	s.requesters = map[string]*requester{}
 	s.begin(1, sim.Options{})

@@ -47,7 +47,7 @@ type Operator struct {
 	ReadOnly bool
 	// NoOperations forbids even the operations that only read, such as browse.
 	NoOperations bool
-	// Valid reports whether the login would still be admitted with the same rights. It may be nil.
+	// Valid reports whether the login is still admitted with the same permissions. It may be nil.
 	Valid func() bool
 }
 

@@ -319,7 +319,7 @@ func Linux(t testing.TB) {
 	Feature(t, runtime.GOOS == "linux", "Linux")
 }
 
-// Feature requires something of the operating system that CI's has, such as the right to mount.
+// Feature requires something of the operating system that CI's has, such as permission to mount.
 func Feature(t testing.TB, present bool, what string) {
 	t.Helper()
 	switch {

@@ -69,7 +69,7 @@ func entries() string {
 	add("cn=senders,ou=groups,dc=test", group, "member: "+dora, "member: cn=staff,ou=groups,dc=test")
 	add("cn=staff,ou=groups,dc=test", group, "member: cn=senders,ou=groups,dc=test")
 	add("cn=odd,ou=groups,dc=test", group, "member: "+odd)
-	return b.String() + rights()
+	return b.String() + permissions()
 }
 
 // Server is a directory that keeps its address over restarts.

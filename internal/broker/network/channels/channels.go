@@ -5,7 +5,7 @@
 // A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
 // Commands go in both directions, also on a one-way bridge. They are lost only when their link
 // closes, and arrive in order unless their message.Order differs. Each part applies the link's
-// terms and rights itself.
+// terms and permissions itself.
 //
 // The package also answers these questions for all parts, so that none needs a rule of its own:
 //
@@ -34,8 +34,8 @@ import (
 // Link is one connection to a peer. There may be several to the same peer.
 type Link struct {
 	*network.Channel
-	// Rights are those of the bridge's user on this broker.
-	Rights *access.Rights
+	// Permissions are those of the bridge's user on this broker.
+	Permissions *access.Permissions
 	// Trusted means that the peer is known to be a broker, or could do no more harm as one than as a
 	// client. Any user who can log in may claim to be a peer, unless the broker has peerGroups.
 	Trusted bool
@@ -148,9 +148,9 @@ func (t *Table) To(peer message.BrokerID) []*Link { return slices.Clip(t.byPeer[
 func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
 
 // Open adds a link.
-func (t *Table) Open(c *network.Channel, rights *access.Rights) {
+func (t *Table) Open(c *network.Channel, perms *access.Permissions) {
 	t.countChannel(c, 1)
-	l := &Link{Channel: c, Rights: rights, Trusted: t.trusts(c, rights), table: t}
+	l := &Link{Channel: c, Permissions: perms, Trusted: t.trusts(c, perms), table: t}
 	if out, ok := c.Out.(network.InputWatcher); ok {
 		l.heardBytes = out.WatchInput()
 	}
@@ -166,18 +166,18 @@ func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 }
 
 // trusts returns the value of Link.Trusted.
-func (t *Table) trusts(c *network.Channel, rights *access.Rights) bool {
+func (t *Table) trusts(c *network.Channel, perms *access.Permissions) bool {
 	if c.Dialled || t.peerGroups {
 		return true
 	}
 	// Brokers whose clients roam have the same users, so this is the login of their bridges. A guest
 	// has its name without any credentials.
-	as := rights.Principal()
+	as := perms.Principal()
 	if t.rt.Roaming && as != nil && !as.Guest && slices.Contains(t.connectorUsers, as.User) {
 		return true
 	}
 	all := []string{">"}
-	return rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)
+	return perms.HasAll(access.Read, all) && perms.HasAll(access.Write, all)
 }
 
 // Close removes a link, if it is in the table.

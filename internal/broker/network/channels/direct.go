@@ -95,7 +95,7 @@ func (t *Table) ReviewDirect(peer message.BrokerID) {
 		slices.ContainsFunc(links, func(l *Link) bool { return l.ServesAll }) &&
 		slices.ContainsFunc(links, func(l *Link) bool { return l.Receives }) &&
 		!slices.ContainsFunc(links, func(l *Link) bool {
-			return l.IsSilent() || !l.Rights.HasEverything()
+			return l.IsSilent() || !l.Permissions.HasEverything()
 		})
 	if isDirect == d.own[peer] {
 		return

@@ -155,7 +155,7 @@ func (d *Distances) addSource(l *Link) {
 // connection's memory is freed.
 func (d *Distances) keepSource(l *Link) {
 	if i := slices.Index(d.sources, l); i >= 0 {
-		d.sources[i] = &Link{Rights: l.Rights, table: d.t,
+		d.sources[i] = &Link{Permissions: l.Permissions, table: d.t,
 			Channel: &network.Channel{Peer: l.Peer, PeerName: l.PeerName, Terms: l.Terms, Receives: true,
 				Closed: true},
 			reach: linkReach{asked: l.reach.asked, peerCarriesAll: l.reach.peerCarriesAll}}
@@ -256,12 +256,12 @@ func (d *Distances) answer(l *Link, a *reachAnswer) {
 
 // accepts reports whether this broker would take a queue's messages from the peer.
 func (l *Link) accepts(queue message.Destination) bool {
-	return l.Receives && l.Terms.Permits(queue) && l.Rights.Has(access.Write, queue)
+	return l.Receives && l.Terms.Permits(queue) && l.Permissions.Has(access.Write, queue)
 }
 
 // carries reports whether this broker would forward a queue's messages to a consumer on the peer.
 func (l *Link) carries(queue message.Destination) bool {
-	if !l.Forwards || !l.Terms.Permits(queue) || !l.Rights.Has(access.Read, queue) {
+	if !l.Forwards || !l.Terms.Permits(queue) || !l.Permissions.Has(access.Read, queue) {
 		return false
 	}
 	return l.Terms.Static.Matches(queue) || l.SeesConsumersOf(queue)
@@ -321,7 +321,7 @@ func (d *Distances) announceCarriage(l *Link) {
 	if !l.Forwards || l.Terms.Routed || mayBeSpoke || !d.t.RelaysRoutes() {
 		return
 	}
-	if all := l.SeesAllConsumers && l.Rights.HasEverything(); all != l.reach.carriesAll {
+	if all := l.SeesAllConsumers && l.Permissions.HasEverything(); all != l.reach.carriesAll {
 		l.reach.carriesAll = all
 		l.Send(carriesCommand, strconv.FormatBool(all))
 	}

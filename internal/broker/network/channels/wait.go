@@ -75,8 +75,8 @@ func (l *Link) Await(subject string, giveUp func()) *Wait {
 	return w
 }
 
-// AwaitForOthers is Await for a question that holds up clients whose destinations the peer may have
-// no right to. Any user can claim to be a peer and never answer, so such a peer gets little time.
+// AwaitForOthers is Await for a question that holds up clients whose destinations may be denied to
+// the peer. Any user can claim to be a peer and never answer, so such a peer gets little time.
 func (l *Link) AwaitForOthers(subject string, giveUp func()) *Wait {
 	w := l.Await(subject, giveUp)
 	if !l.Trusted {

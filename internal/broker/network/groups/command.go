@@ -111,7 +111,8 @@ func (n *neighbour) shares(name string) bool {
 		return false
 	}
 	// A false answer can hold up the queue, as any of its consumers could.
-	return n.Rights.Has(access.Read, d) || (n.Trusted && n.Receives && n.Rights.Has(access.Write, d))
+	return n.Permissions.Has(access.Read, d) ||
+		(n.Trusted && n.Receives && n.Permissions.Has(access.Write, d))
 }
 
 func (t *Table) send(n *neighbour, x command) {

@@ -182,10 +182,10 @@ func (x *Exchange) onQuestion(from *channels.Link, ask network.Control) {
 	}
 }
 
-// MayAsk reports whether a link has a right to all destinations of a question.
-func MayAsk(l *channels.Link, ask network.Control, right access.Right) bool {
-	deniesKey := func(k network.InDoubtKey) bool { return !l.Rights.Has(right, k.Destination) }
-	deniesSend := func(s network.ClientSend) bool { return !l.Rights.Has(right, s.Destination) }
+// MayAsk reports whether a link has a permission to all destinations of a question.
+func MayAsk(l *channels.Link, ask network.Control, perm access.Permission) bool {
+	deniesKey := func(k network.InDoubtKey) bool { return !l.Permissions.Has(perm, k.Destination) }
+	deniesSend := func(s network.ClientSend) bool { return !l.Permissions.Has(perm, s.Destination) }
 	return !slices.ContainsFunc(ask.Keys, deniesKey) && !slices.ContainsFunc(ask.Sends, deniesSend)
 }
 

@@ -105,7 +105,7 @@ func (x *Exchange) onForwards(l *channels.Link, body string) (valid bool) {
 func (x *Exchange) queueSelectors(asker *channels.Link, name string) []string {
 	topic := message.Destination{Kind: message.Topic, Name: name}
 	isPlain := dest.CheckName(topic) == nil && !topic.IsComposite() && !topic.IsPattern()
-	if !isPlain || !asker.Rights.Has(access.Write, topic) {
+	if !isPlain || !asker.Permissions.Has(access.Write, topic) {
 		return nil
 	}
 	selectors := x.dests.Virtual().QueueSelectors(topic)

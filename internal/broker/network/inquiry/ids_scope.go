@@ -18,21 +18,21 @@ import (
 
 // scope says about which destinations' ids a neighbour is asked.
 type scope struct {
-	terms  *network.LinkTerms
-	rights *access.Rights
+	terms *network.LinkTerms
+	perms *access.Permissions
 }
 
 // scopeOf returns the scope of an open link. During a hand-over no queue crosses the link, but the
 // two brokers still share the ids of those queues.
 func scopeOf(l *channels.Link) scope {
-	return scope{terms: l.Terms.BeforeHandOver(), rights: l.Rights}
+	return scope{terms: l.Terms.BeforeHandOver(), perms: l.Permissions}
 }
 
 // sharesTarget reports whether a link carries a destination, or one that gets its messages.
 // Otherwise the peer's destination of that name is another one, with ids of its own.
 func (x *Exchange) sharesTarget(s scope, name message.Destination) bool {
 	carries := func(d message.Destination) bool {
-		return s.terms.Permits(d) && s.rights.Has(access.Read, d)
+		return s.terms.Permits(d) && s.perms.Has(access.Read, d)
 	}
 	return slices.ContainsFunc(name.Split(), carries) ||
 		slices.ContainsFunc(x.dests.Expand(name), carries)
@@ -46,12 +46,12 @@ type lastLink struct {
 	// IsNeverAsked means that the neighbour has had no such link, for example for lack of trust.
 	IsNeverAsked bool              `json:"neverAsked,omitempty"`
 	Terms        network.LinkTerms `json:"terms,omitzero"`
-	User         *linkUser         `json:"user,omitempty"` // nil for all rights
+	User         *linkUser         `json:"user,omitempty"` // nil for all permissions
 
 	stored []byte
 }
 
-// linkUser is the part of a message.Principal on which rights depend.
+// linkUser is the part of a message.Principal on which permissions depend.
 type linkUser struct {
 	User   string   `json:"user"`
 	Groups []string `json:"groups,omitempty"`
@@ -72,7 +72,7 @@ func (x *Exchange) scopeOfAbsent(peer message.BrokerID) scope {
 	s := scope{terms: &last.Terms}
 	if u := last.User; u != nil {
 		as := &message.Principal{User: u.User, Groups: u.Groups, Names: u.Names}
-		s.rights = x.ingress.BridgeRights(as, peer)
+		s.perms = x.ingress.BridgePermissions(as, peer)
 	}
 	return s
 }
@@ -86,7 +86,7 @@ func (x *Exchange) noteScope(l *channels.Link) {
 	last := lastLink{IsNeverAsked: !CanUse(l)}
 	if CanUse(l) {
 		last.Terms = *scopeOf(l).terms
-		if as := l.Rights.Principal(); as != nil {
+		if as := l.Permissions.Principal(); as != nil {
 			last.User = &linkUser{User: as.User, Groups: as.Groups, Names: as.Names}
 		}
 	}

@@ -94,19 +94,19 @@ func (p *Peering) OnCapacity(from message.BrokerID, r network.CapacityReport) {
 // Capacity implements bridge.Local.
 func (p *Peering) Capacity(from network.Peer, q network.CapacityQuery,
 	done func(network.CapacityReport)) {
-	p.capacity(from.ID, p.ingress.BridgeRights(from.As, from.ID), q, done)
+	p.capacity(from.ID, p.ingress.BridgePermissions(from.As, from.ID), q, done)
 }
 
-func (p *Peering) capacity(from message.BrokerID, rights *access.Rights, q network.CapacityQuery,
-	done func(network.CapacityReport)) {
+func (p *Peering) capacity(from message.BrokerID, perms *access.Permissions,
+	q network.CapacityQuery, done func(network.CapacityReport)) {
 	name := message.Destination{Kind: message.Queue, Name: q.Queue}
 	d := p.dests.Find(name)
-	if !rights.Has(access.Write, name) {
+	if !perms.Has(access.Write, name) {
 		done(refusedReport(q))
 		return
 	}
 	if d == nil && q.AsksIdle {
-		d = p.createForWildcard(name, rights)
+		d = p.createForWildcard(name, perms)
 	}
 	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil {
 		done(network.CapacityReport{Room: blindRoom})

@@ -27,7 +27,7 @@ func (b *Inbound) closeChannel() {
 
 // OpenChannel implements bridge.Local.
 func (p *Peering) OpenChannel(c *network.Channel) {
-	p.channels.Open(c, p.ingress.BridgeRights(c.As, c.Peer))
+	p.channels.Open(c, p.ingress.BridgePermissions(c.As, c.Peer))
 }
 
 // CloseChannel implements bridge.Local.

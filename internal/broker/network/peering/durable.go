@@ -121,7 +121,7 @@ func (p *Peering) SubscriberSeen(c *message.ConsumerInfo, peer string) {
 
 // Subscribers implements session.Durables.
 func (p *Peering) Subscribers(to network.Peer) *message.BrokerSubscriptionInfo {
-	return p.advisories.DurableSubscribers(to, p.ingress.BridgeRights(to.As, to.ID))
+	return p.advisories.DurableSubscribers(to, p.ingress.BridgePermissions(to.As, to.ID))
 }
 
 // attachNetworkDurable makes the subscription the reader of its network durable subscription, and
@@ -146,7 +146,7 @@ func (n *subscription) attachNetworkDurable() error {
 			" exists for %s; delete it with hopwire remove-durable", s, s.Dest.Name)
 	}
 	s.SetMetadata(terms)
-	s.SetRights(n.rights)
+	s.SetPermissions(n.perms)
 	n.attachDurable(s)
 	return nil
 }
@@ -162,7 +162,7 @@ func (n *subscription) attachDurable(s *dest.Durable) {
 // decideDurable filters an entry again, because the permissions and the bridge's settings may have
 // changed since it was stored.
 func (n *subscription) decideDurable(e *queue.Entry, now time.Duration) message.Decision {
-	if !n.rights.Has(access.Read, e.Message.Destination) {
+	if !n.perms.Has(access.Read, e.Message.Destination) {
 		// The message may belong to a client or to another user, and must not be discarded then.
 		if n.sub.Successor != 0 || !n.durable.NeverDelivers(e.Message.Destination) {
 			return message.Refused(message.AccessDenied)

@@ -29,8 +29,8 @@ type fetch struct {
 }
 
 // ServeFetch implements roaming.FetchHandler.
-func (p *Peering) ServeFetch(queues message.Destination, to message.BrokerID, by *access.Rights,
-	done func()) {
+func (p *Peering) ServeFetch(queues message.Destination, to message.BrokerID,
+	by *access.Permissions, done func()) {
 	if p.queries.open >= maxOpenQueries || dest.CheckName(queues) != nil {
 		done()
 		return

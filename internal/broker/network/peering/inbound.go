@@ -137,7 +137,7 @@ func (b *Inbound) syncDurables() {
 	case b.duplex != nil: // the list is for the reverse direction
 		b.duplex.Subscribers = b.subscribers
 	case c.IsBridge:
-		c.Out.Send(b.p.advisories.DurableSubscribers(c.Peer, c.Rights))
+		c.Out.Send(b.p.advisories.DurableSubscribers(c.Peer, c.Permissions))
 	}
 	b.subscribers = nil
 }

@@ -41,11 +41,11 @@ func (b endpoint) LookUp(ask network.Control, done func(known []bool, seen bool)
 }
 
 func (b endpoint) Capacity(q network.CapacityQuery, done func(network.CapacityReport)) {
-	b.p.capacity(b.conn.Peer.ID, b.conn.Rights, q, done)
+	b.p.capacity(b.conn.Peer.ID, b.conn.Permissions, q, done)
 }
 
 func (b endpoint) MaySkip(topics []string) network.SkipVerdict {
-	return b.p.maySkip(b.conn.Peer.ID, b.conn.Rights, topics)
+	return b.p.maySkip(b.conn.Peer.ID, b.conn.Permissions, topics)
 }
 
 func (b endpoint) OnCapacity(r network.CapacityReport) { b.p.OnCapacity(b.conn.Peer.ID, r) }
@@ -74,7 +74,7 @@ func (b endpoint) OnLevel4(text string) (valid bool) {
 	terms, ok := network.ParseLinkTerms(text)
 	if ok && terms.Connector != "" {
 		b.channel.Terms = terms
-		b.p.channels.Open(b.channel, b.conn.Rights)
+		b.p.channels.Open(b.channel, b.conn.Permissions)
 	}
 	return ok
 }

@@ -18,17 +18,17 @@ func (p *Peering) Mirror(from network.Peer, info *message.DestinationInfo, inact
 	if name.IsComposite() || name.IsAdvisory() {
 		return nil
 	}
-	d, rights := p.dests.Find(name), p.ingress.BridgeRights(from.As, from.ID)
+	d, perms := p.dests.Find(name), p.ingress.BridgePermissions(from.As, from.ID)
 	var err error
 	switch {
 	case info.Op == message.AddDestination && d == nil:
-		if err = rights.Check(access.Create, name); err == nil {
+		if err = perms.Check(access.Create, name); err == nil {
 			p.advisories.Mirror(info, func() { p.dests.Get(name) })
 		}
 	case info.Op != message.RemoveDestination || d == nil || isUsedByOthers(d, from.ID):
 	case inactive && (d.RecoveryBytes() > 0 || d.Queue != nil && d.Queue.Len() > 0):
 	default:
-		if err = rights.Check(access.Delete, name); err != nil {
+		if err = perms.Check(access.Delete, name); err != nil {
 			return err
 		}
 		reason := message.DestinationRemoved

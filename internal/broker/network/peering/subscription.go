@@ -24,7 +24,7 @@ type subscription struct {
 	p       *Peering
 	sub     *network.Subscription
 	members []message.Destination
-	rights  *access.Rights
+	perms   *access.Permissions
 	number  uint64        // in creation order
 	durable *dest.Durable // that it forwards, or nil
 	cursors []cursor
@@ -78,7 +78,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	p.doubts.SaveTimeout(s)
 	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(),
 		windowSize:    int32(p.windowOf(s)),
-		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
+		startSequence: p.rt.Sequence(), perms: p.ingress.BridgePermissions(s.As, s.Peer)}
 	n.backlog = p.dests.NewBacklog(n.drainBacklog)
 	n.congestible, _ = s.Sink.(network.Congestible)
 	if s.SeveralQueues {
@@ -135,7 +135,7 @@ func (n *subscription) check() error {
 	if err := dest.CheckName(n.sub.Info.Destination); err != nil {
 		return err
 	}
-	if err := n.rights.Check(access.Consume, n.sub.Info.Destination); err != nil {
+	if err := n.perms.Check(access.Consume, n.sub.Info.Destination); err != nil {
 		return err
 	}
 	for _, m := range n.members {
@@ -143,9 +143,9 @@ func (n *subscription) check() error {
 		switch {
 		case m.IsPattern():
 		case m.IsTemp() && !n.p.dests.Exists(m):
-			err = n.rights.Check(access.Create, m)
+			err = n.perms.Check(access.Create, m)
 		default:
-			err = n.rights.CheckAutoCreate(m)
+			err = n.perms.CheckAutoCreate(m)
 		}
 		if err != nil {
 			return err
@@ -178,7 +178,7 @@ func (n *subscription) attachMembers() {
 func (n *subscription) createWildcardQueue() {
 	name, dests := n.sub.Info.Destination, n.p.dests
 	if s, ok := n.sub.Sink.(network.Namer); ok && dests.IsWildcardQueue(name) && s.Named() &&
-		n.rights.CheckAutoCreate(name) == nil {
+		n.perms.CheckAutoCreate(name) == nil {
 		dests.Get(name)
 	}
 }
@@ -187,7 +187,7 @@ func (n *subscription) createWildcardQueue() {
 func (n *subscription) wildcardMatches(pattern, name message.Destination) bool {
 	return (n.sub.Static && policy.Matches(pattern, name) ||
 		n.p.dests.WildcardMatches(pattern, name)) &&
-		n.rights.MayReceive(name)
+		n.perms.MayReceive(name)
 }
 
 func (n *subscription) attach(d *dest.Destination) {
@@ -279,7 +279,7 @@ func (p *Peering) Wake(id message.ConsumerID) {
 		return
 	}
 	n.createWildcardQueue()
-	p.temps.Restore(n.sub, n.rights)
+	p.temps.Restore(n.sub, n.perms)
 	for _, c := range n.cursors {
 		p.temps.CheckOwner(c.dest, n.sub)
 		c.Rescan()

@@ -97,7 +97,7 @@ func (h Hooks) ForwardsStatically(name message.Destination) bool {
 // createForWildcard creates a queue whose backlog waits on a peer, if a wildcard consumer here or
 // further on may want it. Such a consumer has not created the queue itself. The result may be nil.
 func (p *Peering) createForWildcard(name message.Destination,
-	peer *access.Rights) *dest.Destination {
+	peer *access.Permissions) *dest.Destination {
 	if dest.CheckName(name) != nil || name.IsPattern() || name.IsComposite() {
 		return nil
 	}

@@ -192,7 +192,7 @@ func (n *subscription) countLost(name message.Destination, count int64) {
 
 // ReceivesAdvisories implements advisory.Bridge.
 func (n *subscription) ReceivesAdvisories(topic message.Destination) bool {
-	return advisory.Matches(n.members, topic, n.sub.Hopwire, n.rights)
+	return advisory.Matches(n.members, topic, n.sub.Hopwire, n.perms)
 }
 
 // PublishAdvisory implements advisory.Bridge. A duplex peer filters advisories itself. For a static

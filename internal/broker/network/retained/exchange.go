@@ -170,7 +170,7 @@ func (l *link) encodeNext() (more bool) {
 func (l *link) carries(e *entry) (h header, crosses bool) {
 	h, crosses = e.over(&l.Terms, e.name, l.t.Runtime.ID)
 	return h, crosses && l.Forwards && !e.cached && l.Terms.Permits(e.name) &&
-		l.Rights.Has(access.Read, e.name)
+		l.Permissions.Has(access.Read, e.name)
 }
 
 // encodeEntry adds an entry to the stream, if it may cross the link. The payload is the cause, the
@@ -286,12 +286,12 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	return true
 }
 
-// mayWrite reports whether the link's lists and its user's rights allow an arrival.
+// mayWrite reports whether the link's lists and its user's permissions allow an arrival.
 func (l *link) mayWrite(a *arrival) bool {
-	if !l.Terms.Permits(a.topic) || !l.Rights.Has(access.Write, a.topic) {
+	if !l.Terms.Permits(a.topic) || !l.Permissions.Has(access.Write, a.topic) {
 		return false
 	}
-	return a.isTombstone() || l.Rights.MayAutoCreate(a.topic) // a tombstone creates no topic
+	return a.isTombstone() || l.Permissions.MayAutoCreate(a.topic) // a tombstone creates no topic
 }
 
 // restores reports whether the peer still has the message that an entry of the same version lacks.

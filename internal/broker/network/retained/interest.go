@@ -31,7 +31,8 @@ func isFilter(d message.Destination) bool {
 }
 
 // readableParts returns filters that match what a user may read of a filter's retained messages.
-func readableParts(filter message.Destination, user *access.Rights) (parts []message.Destination) {
+func readableParts(filter message.Destination,
+	user *access.Permissions) (parts []message.Destination) {
 	if !isFilter(filter) {
 		return nil
 	}
@@ -98,7 +99,7 @@ type wait struct {
 // Await asks a spoke's peer for the retained messages of those filters that a user may read. If
 // they are all here already, it returns false. Otherwise it calls done later, when they have
 // arrived or the peer is unresponsive.
-func (t *Table) Await(filters []message.Destination, user *access.Rights,
+func (t *Table) Await(filters []message.Destination, user *access.Permissions,
 	done func()) (waits bool) {
 	if t.storesAll() || len(t.links) == 0 {
 		return false

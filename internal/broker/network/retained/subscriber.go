@@ -112,7 +112,7 @@ func (t *Table) retainedSent(x consumer.RetainedSent) {
 }
 
 func (t *Table) addInterests(s *subscriber, filter message.Destination) {
-	for _, part := range readableParts(filter, s.Conn().Rights) {
+	for _, part := range readableParts(filter, s.Conn().Permissions) {
 		i := t.interest(part)
 		i.subscribers++
 		s.interests = append(s.interests, i)

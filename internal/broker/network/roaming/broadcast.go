@@ -298,7 +298,7 @@ func (w *Network) onBroadcast(from *neighbour, x *command) (valid bool) {
 		if !w.rt.Roaming { // this broker's clients and jobs are its own
 			return true
 		}
-		if as := from.Rights.Principal(); as != nil {
+		if as := from.Permissions.Principal(); as != nil {
 			x.Broadcast.Users = append(x.Broadcast.Users, userOf(as))
 		}
 		w.convertTime(from, x.Broadcast)

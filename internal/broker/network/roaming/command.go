@@ -151,7 +151,7 @@ func (w *Network) Send(to Route, payload []byte) {
 
 // Tell sends a session message to a neighbour, if the link's user may read the given topics.
 func (w *Network) Tell(peer message.BrokerID, payload []byte, topics ...string) {
-	if n := w.linkTo(peer); n != nil && n.Rights.HasAll(access.Read, topics) {
+	if n := w.linkTo(peer); n != nil && n.Permissions.HasAll(access.Read, topics) {
 		n.send(&command{Payload: payload, Hops: maxHops})
 	}
 }
@@ -232,8 +232,8 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	if len(x.Path) > x.Hops || len(x.Reads) >= maxHops || slices.Contains(x.Path, w.rt.ID) {
 		return false
 	}
-	if from.Rights != nil {
-		if readable := from.Rights.ReadableTopics(); !slices.Contains(readable, ">") {
+	if from.Permissions != nil {
+		if readable := from.Permissions.ReadableTopics(); !slices.Contains(readable, ">") {
 			x.Reads = append(x.Reads, readable)
 		}
 	}
@@ -282,7 +282,7 @@ func (w *Network) Refuses(peer message.BrokerID, m *message.Message) message.Rea
 	switch n := w.carrierTo(peer); {
 	case n == nil: // the link may come back
 		return ""
-	case !n.Rights.Has(access.Read, m.Destination):
+	case !n.Permissions.Has(access.Read, m.Destination):
 		return message.AccessDenied
 	default:
 		return n.Carrier.Refuses(m)

@@ -13,7 +13,7 @@ import (
 
 // FetchHandler forwards a message of some queues toward a broker, if the permissions allow reading
 // them. It calls done when the next broker has the message, or if there is none.
-type FetchHandler func(queues message.Destination, to message.BrokerID, by *access.Rights,
+type FetchHandler func(queues message.Destination, to message.BrokerID, by *access.Permissions,
 	done func())
 
 // HandleFetches sets the receiver of other brokers' calls of Fetch.
@@ -49,6 +49,6 @@ func (w *Network) afterFetch(from *neighbour, x *command, confirm func(bool)) fu
 	queues, _ := message.ParseDestination(x.Broadcast.Fetch, message.Queue) // it has no options
 	origin := x.route().Broker()
 	return func(incomplete bool) {
-		w.broadcasts.serveFetch(queues, origin, from.Rights, func() { confirm(incomplete) })
+		w.broadcasts.serveFetch(queues, origin, from.Permissions, func() { confirm(incomplete) })
 	}
 }

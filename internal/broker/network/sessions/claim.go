@@ -172,8 +172,8 @@ func (t *table) sessionFor(clientID, login string, from roaming.Route) *session 
 
 func (s *session) isReadable(sub *Subscription, from roaming.Route) bool {
 	topics := sub.reads()
-	if s.rights != nil {
-		topics = s.rights.Readable(sub.topic())
+	if s.perms != nil {
+		topics = s.perms.Readable(sub.topic())
 	}
 	return !slices.ContainsFunc(topics, func(topic string) bool { return !from.MayRead(topic) })
 }

@@ -91,7 +91,7 @@ func (s *Device) createDurable(sub *Subscription, isPart bool) string {
 		name = partPrefix + strconv.Itoa(n) + ":" + sub.Filter
 		unusable = s.durable(name) != nil
 	}
-	s.t.dests.CreateDurableFor(s.rights, sub.topic(),
+	s.t.dests.CreateDurableFor(s.perms, sub.topic(),
 		store.Subscription{ClientID: s.owner, Name: name})
 	return name
 }

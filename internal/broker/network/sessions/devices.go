@@ -79,8 +79,8 @@ type Front struct {
 }
 
 // Open attaches a connection to the session of its client id. present reports whether an existing
-// session was resumed. send publishes the will with the connection's rights. The error is of kind
-// Denied if the session keeps messages that the connection's user may not read.
+// session was resumed. send publishes the will with the connection's permissions. The error is of
+// kind Denied if the session keeps messages that the connection's user may not read.
 func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	s *Device, present bool, err error) {
 	claim := t.claims[c.ClientID]
@@ -92,10 +92,10 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 			"client %s has connected to another broker meanwhile", c.ClientID)
 	}
 	if s = asDevice(t.byClientID[c.ClientID]); s != nil && s.header.Expiry > 0 {
-		if err := s.checkUser(c.Rights, r.CleanStart); err != nil {
+		if err := s.checkUser(c.Permissions, r.CleanStart); err != nil {
 			return nil, false, err
 		}
-		s.applyRights(c.Rights)
+		s.applyPermissions(c.Permissions)
 	}
 	if s != nil && (s.header.ConnectTime < claim.Born || s.header.Expiry == 0) {
 		t.end(s.session)
@@ -113,9 +113,9 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	}
 	s.conn = c
 	s.front = r.Front
-	s.rights = c.Rights
+	s.perms = c.Permissions
 	s.header.OfflineSince = 0
-	s.header.User = c.Rights.User()
+	s.header.User = c.Permissions.User()
 	delete(t.claims, c.ClientID)
 	present = s.connect(claim, present)
 	s.SetExpiry(r.Expiry)
@@ -139,7 +139,7 @@ func (t *Devices) connectionClosed(c *conn.Conn) {
 	s.front = Front{}
 	s.history.unfinished = nil
 	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
-		s.rights = nil
+		s.perms = nil
 	}
 	asDevice(s).startWillDelay()
 	s.header.OfflineSince = t.rt.Wall()

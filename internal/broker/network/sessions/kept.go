@@ -389,7 +389,7 @@ func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *sessi
 // adoptBacklog gives a stand-in the subscription of a backlog.
 func (s *session) adoptBacklog(b backlog) *Subscription {
 	s.header.User = b.listing.User
-	s.rights = nil
+	s.perms = nil
 	sub := s.adopt(b.sub)
 	s.continueOwner(sub, b.listing.Owner)
 	return sub

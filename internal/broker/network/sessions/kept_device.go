@@ -95,7 +95,7 @@ func (s *Device) announceOwner(sub *Subscription, owner string) {
 }
 
 func (s *Device) prepareCopy(l *listing, _ *dest.Kept) {
-	if s.rights == nil { // the device has not been here since the start
+	if s.perms == nil { // the device has not been here since the start
 		l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
 	}
 }
@@ -203,7 +203,7 @@ func (s *Device) addKeptFilters(st *sessionState) (added []*Subscription) {
 			s.makeRoom(sub, h.ConnectTime)
 			sub = s.subscriptions[sub.Filter]
 		}
-		if s.rights == nil {
+		if s.perms == nil {
 			s.continueOwner(sub, st.Owners[sub.Filter])
 			s.announceOwner(sub, st.Owners[sub.Filter])
 		}

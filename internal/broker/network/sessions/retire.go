@@ -111,7 +111,7 @@ func (t *table) adoptOffline(cl *claim, latest *sessionState) {
 		s = t.create(cl.ClientID)
 	}
 	s.header.User = latest.User
-	s.rights = nil
+	s.perms = nil
 	s.client.adoptOffline(cl, latest, resumed)
 	t.network.Flood(s.claim(), nil)
 }

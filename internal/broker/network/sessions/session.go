@@ -25,10 +25,10 @@ type session struct {
 	key    string // key of the header record; "" while the session is not stored
 	owner  string // the client id of its durable subscriptions
 
-	conn   *conn.Conn     // nil while the client is offline
-	front  Front          // of conn
-	rights *access.Rights // of the latest connection since the start, or nil
-	since  time.Duration  // of the connect; monotonic
+	conn   *conn.Conn          // nil while the client is offline
+	front  Front               // of conn
+	perms  *access.Permissions // of the latest connection since the start, or nil
+	since  time.Duration       // of the connect; monotonic
 	expiry loop.Timer
 	// announced is the session's connect time when a subscription last began, left or returned, or 0.
 	announced roaming.ConnectTime
@@ -153,7 +153,7 @@ func (s *session) continuedListing(sub *Subscription) *listing {
 // set adds or replaces a subscription like subscribe, but keeps its ConnectTime.
 func (s *session) set(sub *Subscription) {
 	if s.conn != nil {
-		sub = sub.withRights(s.conn.Rights)
+		sub = sub.withPermissions(s.conn.Permissions)
 	}
 	old := s.subscriptions[sub.Filter]
 	if old != nil {
@@ -195,7 +195,7 @@ func (s *session) add(sub *Subscription) {
 func (s *session) Unsubscribe(filter string) {
 	s.history.forgetUnfinished(filter)
 	sub := s.subscriptions[filter]
-	if sub != nil && (!s.header.Provisional || s.mayTake(s.rights, sub, true)) {
+	if sub != nil && (!s.header.Provisional || s.mayTake(s.perms, sub, true)) {
 		s.remove(sub)
 	}
 	inNetwork := s.t.network.Joined() || len(s.t.directory.peers) > 0
@@ -240,7 +240,7 @@ func (s *session) deleteMessages(sub *Subscription) {
 		return
 	}
 	d := s.durable(sub.Durable)
-	if d != nil && d.CheckDelete(s.rights) == nil {
+	if d != nil && d.CheckDelete(s.perms) == nil {
 		if d.HandingOver() {
 			d.Bridge.Close("the subscriber has unsubscribed")
 		}

@@ -56,9 +56,9 @@ func (s *subscriber) createDurable(sub *Subscription, isPart bool) string {
 	if main := s.durable(s.durableKey.Name); main != nil {
 		owner = main.Owner()
 	}
-	s.t.dests.CreateDurableFor(s.rights, sub.topic(), store.Subscription{ClientID: s.owner,
+	s.t.dests.CreateDurableFor(s.perms, sub.topic(), store.Subscription{ClientID: s.owner,
 		Name: name, Selector: sub.Selector, NoLocal: sub.NoLocal})
-	if s.rights == nil { // the subscriber has not been here since the start
+	if s.perms == nil { // the subscriber has not been here since the start
 		s.durable(name).ContinueOwner(owner)
 	}
 	return name

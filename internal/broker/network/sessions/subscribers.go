@@ -200,14 +200,14 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	key := network.DurableKey{ClientID: c.ClientID, Name: name}
 	id := sessionID(key)
 	s, d := asSubscriber(t.byClientID[id]), t.dests.FindDurable(key.ClientID, key.Name)
-	if d != nil && (d.Consumer != nil || d.CheckResume(c.Rights) != nil) {
+	if d != nil && (d.Consumer != nil || d.CheckResume(c.Permissions) != nil) {
 		return false // the command will be refused
 	}
 	if s == nil && d != nil {
 		s = asSubscriber(t.adoptDurable(d))
 	}
 	cl := &claim{Claim: roaming.Claim{ClientID: id, State: roaming.Connecting}, conn: c}
-	cl.User = c.Rights.User()
+	cl.User = c.Permissions.User()
 	switch {
 	case wanted != nil:
 		cl.wanted = subscriptionOf(wanted)
@@ -271,11 +271,11 @@ func (t *Subscribers) open(cl *claim) error {
 	if !resumed {
 		s = asSubscriber(t.create(id))
 	}
-	if s.header.User != c.Rights.User() { // see dropForeignEnds
+	if s.header.User != c.Permissions.User() { // see dropForeignEnds
 		s.history.forgetEnded(math.MaxInt64)
 	}
-	s.header.User = c.Rights.User()
-	s.rights = c.Rights
+	s.header.User = c.Permissions.User()
+	s.perms = c.Permissions
 	s.claimedBy = c.Number
 	t.rt.Soon(func() { t.afterCommand(s) })
 	s.succeed(cl, resumed)

@@ -43,7 +43,7 @@ type pendingWill struct {
 
 // settleWill ends the will of the last connection of a session that c resumes.
 func (s *Device) settleWill(c *conn.Conn) {
-	if s.will != nil && (s.will.Delay == 0 || s.header.User != c.Rights.User()) {
+	if s.will != nil && (s.will.Delay == 0 || s.header.User != c.Permissions.User()) {
 		s.publishWill() // before anything that the new connection publishes
 	}
 	s.DropWill()

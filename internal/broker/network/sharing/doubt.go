@@ -109,7 +109,7 @@ func (g *group) ask(q *query) {
 }
 
 func (g *group) sendQuery(p *borrower, q *query) {
-	if q.entry != nil && !p.link.Rights.Has(access.Read, q.entry.Message.Destination) {
+	if q.entry != nil && !p.link.Permissions.Has(access.Read, q.entry.Message.Destination) {
 		g.takeAnswer(p, q, false) // the peer's word must not delete a message that it may not read
 		return
 	}

@@ -38,7 +38,7 @@ type endCommand struct {
 
 // CheckMember implements dest.Sharing. As for any durable subscription, "in use" has the kind
 // NotFound, which stands for a plain JMSException.
-func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Rights) error {
+func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Permissions) error {
 	name := info.SubscriptionName
 	id := network.JMSSubscriptionOf(name)
 	if id == "" {
@@ -101,7 +101,7 @@ func (g *group) hasMembers() bool { return len(g.members.all) > 0 || len(g.lende
 
 // replaceOthers ends the groups that have the JMS name of g, but another topic or selector. A group
 // that cannot end now is tried again when the next member connects.
-func (g *group) replaceOthers(by *access.Rights) {
+func (g *group) replaceOthers(by *access.Permissions) {
 	if !g.jms.IsDurable() {
 		return
 	}
@@ -156,7 +156,7 @@ func (t *Table) unsubscribe(c *conn.Conn, id network.JMSSubscription) error {
 		return message.Errorf(message.InvalidDestination, "there is no shared subscription %.200s", id)
 	}
 	for _, g := range all {
-		if err := g.sub.CheckDelete(c.Rights); err != nil {
+		if err := g.sub.CheckDelete(c.Permissions); err != nil {
 			return err
 		}
 		if err := g.checkEnd(); err != nil {

@@ -127,7 +127,7 @@ func (x *lender) DecideEntry(e *queue.Entry, now time.Duration) message.Decision
 		return message.Refused(message.NotIncluded)
 	case !x.takes(m, x.g.t.Runtime.ID):
 		return message.Refused(message.TTLMessage)
-	case !x.link.Rights.Has(access.Read, m.Destination):
+	case !x.link.Permissions.Has(access.Read, m.Destination):
 		return message.Refused(message.AccessDenied)
 	case !x.link.Lender.Fits(m):
 		return message.Refused(message.FrameTooBig)

@@ -279,8 +279,8 @@ func (g *group) isVisibleOn(l *link) bool {
 	if g.sub == nil || l.Terms.Excluded.Covers(g.topic()) {
 		return false
 	}
-	return l.Rights.Has(access.Write, g.topic()) &&
-		l.Rights.Has(access.Read, dest.ConsumerAdvisory(g.topic()))
+	return l.Permissions.Has(access.Write, g.topic()) &&
+		l.Permissions.Has(access.Read, dest.ConsumerAdvisory(g.topic()))
 }
 
 // sendRoutes sends the member routes on a link if they have changed, or if always is set.

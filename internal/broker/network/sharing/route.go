@@ -128,7 +128,7 @@ func (l *link) permitted(patterns []string, topic message.Destination) (parts []
 	for _, name := range patterns {
 		for _, part := range intersect(included, topicNamed(name).Split()) {
 			if !l.Terms.Excluded.Covers(part) {
-				parts = append(parts, l.Rights.Readable(part)...)
+				parts = append(parts, l.Permissions.Readable(part)...)
 			}
 		}
 	}

@@ -112,7 +112,7 @@ func (t *Table) memberConnected(c *consumer.Consumer) {
 	}
 	g.setRemote(false)
 	g.members.add(c, s.Dest.Name)
-	g.replaceOthers(c.Conn().Rights)
+	g.replaceOthers(c.Conn().Permissions)
 	g.changed()
 }
 
@@ -336,7 +336,7 @@ func (x *members) add(c *consumer.Consumer, topic message.Destination) {
 	if x.all == nil {
 		x.all, x.reads = map[*consumer.Consumer]member{}, map[string]int{}
 	}
-	m := member{window: max(1, c.Prefetch()), reads: c.Conn().Rights.Readable(topic)}
+	m := member{window: max(1, c.Prefetch()), reads: c.Conn().Permissions.Readable(topic)}
 	x.all[c] = m
 	x.window += m.window
 	for _, name := range m.reads {

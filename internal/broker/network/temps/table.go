@@ -181,7 +181,7 @@ func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo) err
 		return nil
 	}
 	if d == nil || d.Temp.Peer != from.ID {
-		if err := t.ingress.BridgeRights(from.As, from.ID).Check(access.Create, name); err != nil {
+		if err := t.ingress.BridgePermissions(from.As, from.ID).Check(access.Create, name); err != nil {
 			return err
 		}
 	}
@@ -265,10 +265,10 @@ func hasOwnersConsumer(d *dest.Destination) bool {
 
 // Restore creates the stand-in for a subscription that has outlived its temporary destination
 // and is needed again: the owner has reconnected to the same broker.
-func (t *Table) Restore(s *network.Subscription, rights *access.Rights) {
+func (t *Table) Restore(s *network.Subscription, perms *access.Permissions) {
 	name := s.Info.Destination
 	if name.IsTemp() && leadsToOwner(s, name) && !t.dests.Exists(name) &&
-		rights.Check(access.Create, name) == nil {
+		perms.Check(access.Create, name) == nil {
 		t.StandInFor(name, s) // a listener of Created attaches the subscription
 	}
 }

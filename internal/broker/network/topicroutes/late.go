@@ -102,7 +102,7 @@ func (r *Router) publication(pl *plan, a *addressed) network.Publication {
 			pl.known.add(id)
 		}
 	}
-	// What a connector's lists or rights keep from a broker must not reach it by a longer way.
+	// What a connector's lists or permissions keep from a broker must not reach it by a longer way.
 	for _, t := range pl.barred {
 		for _, w := range t.AllWays() {
 			pl.known.add(w.Origin())

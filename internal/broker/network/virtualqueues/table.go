@@ -353,7 +353,7 @@ func (v *Table) sendUpdate(l *channels.Link, u virtualUpdate) {
 
 func mayTell(l *channels.Link, name message.Destination) bool {
 	return l.Level >= network.RoamingLevel && l.Receives && carriesWhole(l, name) &&
-		l.Rights.Has(access.Write, name)
+		l.Permissions.Has(access.Write, name)
 }
 
 // carriesWhole reports whether a link's lists permit a queue, whose name may be a pattern.
@@ -389,7 +389,7 @@ func (v *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		if v.isNews(q) {
 			v.onDeleted(source{l, u.IsCovered}, q)
 		}
-	case l.Rights.Has(access.Read, name):
+	case l.Permissions.Has(access.Read, name):
 		v.onExisting(source{l, u.IsCovered}, u)
 	}
 	return true
@@ -401,7 +401,7 @@ func (v *Table) onExisting(from source, u virtualUpdate) {
 	own := v.byName[u.Name]
 	next := own
 	next.Name = u.Name
-	isNews := v.isNews(u.virtualQueue) && from.Rights.CheckAutoCreate(name) == nil
+	isNews := v.isNews(u.virtualQueue) && from.Permissions.CheckAutoCreate(name) == nil
 	if isNews {
 		v.applying = name
 		v.dests.Get(name)
@@ -426,7 +426,7 @@ func (v *Table) isNews(q virtualQueue) bool {
 }
 
 func (v *Table) onDeleted(from source, q virtualQueue) {
-	if from.Rights.Check(access.Delete, q.destination()) == nil {
+	if from.Permissions.Check(access.Delete, q.destination()) == nil {
 		v.removeAfterBridges(from, q, bridgeSteps)
 	}
 }

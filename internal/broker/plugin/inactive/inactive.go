@@ -1,7 +1,7 @@
 // Package inactive implements gcInactiveDestinations: it periodically removes destinations that
 // nobody has used for a while. A wildcard subscription keeps a topic only while it has messages
 // from it, or one subscriber of a fleet would keep every topic that a device has ever made up.
-// The exception is a topic whose users may lack the right to create it again.
+// The exception is a topic whose users may lack the permission to create it again.
 //
 // Duplicate-detection records are deleted with their destination. A destination is therefore kept
 // while a peer that has forwarded to it may still ask whether a message arrived: while that peer
@@ -159,7 +159,7 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 	if h.Mono()-st.since < timeout {
 		return false
 	}
-	// Rights are costly to compare, so that is done once for each timeout, not in each sweep.
+	// Permissions are costly to compare, so that is done once for each timeout, not in each sweep.
 	if wasHeard := isHeard(d) || st.wildcardUses != d.WildcardUses; wasHeard && !s.canReturn(d) {
 		st.idle = false
 		return false
@@ -183,11 +183,11 @@ func isHeard(d *dest.Destination) bool {
 
 // canReturn reports whether the next user of a topic could create it. A sender that cannot may not
 // even learn of the refusal, as in MQTT 3. Readers do not count for a name that only senders have
-// used, because a wildcard needs no right to create.
+// used, because a wildcard needs no permission to create.
 func (p *Plugin) canReturn(d *dest.Destination) bool {
-	rights := p.host.Access
-	return rights.AllMayCreate(access.Write, d.Name) &&
-		(!d.Expected || rights.AllMayCreate(access.Read, d.Name))
+	perms := p.host.Access
+	return perms.AllMayCreate(access.Write, d.Name) &&
+		(!d.Expected || perms.AllMayCreate(access.Read, d.Name))
 }
 
 // inUse reports whether a destination has users or anything that would be lost with it.

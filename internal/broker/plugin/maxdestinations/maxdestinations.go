@@ -111,7 +111,7 @@ func (p *Plugin) InterceptSend(m *message.Message, from ingress.Origin) error {
 	}
 	err := p.check(from.Conn, m.Destination, false)
 	if err == nil && m.Destination.IsComposite() && dest.CheckName(m.Destination) == nil &&
-		from.Conn.Rights.CheckSend(m.Destination) == nil {
+		from.Conn.Permissions.CheckSend(m.Destination) == nil {
 		// A transaction would create the members at its commit, which is too late to count them.
 		for _, name := range m.Destination.Split() {
 			if !name.IsTemp() && !name.IsAdvisory() {

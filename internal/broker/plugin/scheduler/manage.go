@@ -62,9 +62,9 @@ type request struct {
 	action string
 	m      *message.Message
 	id     string // of the client's message
-	by     *access.Rights
-	via    []*access.Rights // in place of by, if another broker has passed the request on
-	done   func(error)      // nil once it has been called
+	by     *access.Permissions
+	via    []*access.Permissions // in place of by, if another broker has passed the request on
+	done   func(error)           // nil once it has been called
 
 	// For REMOVE:
 	jobID       string
@@ -81,7 +81,7 @@ type request struct {
 
 // Manage implements ingress.Scheduler.
 func (s *Scheduler) Manage(m *message.Message, from ingress.Origin, done func(error)) {
-	r := &request{m: m, id: m.ID.String(), by: s.host.Ingress.RightsOf(from), done: done}
+	r := &request{m: m, id: m.ID.String(), by: s.host.Ingress.PermissionsOf(from), done: done}
 	if err := s.accept(r, from); err != nil {
 		s.refuse(r, err)
 	}
@@ -205,7 +205,7 @@ func (s *Scheduler) parseRequest(r *request) (err error) {
 // may reports whether the sender of a request may apply it to the jobs of a destination. Browsing
 // shows messages, as consuming does. Removing is also for the users that may have sent them.
 func (r *request) may(to message.Destination) bool {
-	mayNot := func(by *access.Rights) bool {
+	mayNot := func(by *access.Permissions) bool {
 		return !by.Has(access.Read, to) && (r.lists() || !by.Has(access.Write, to))
 	}
 	return !mayNot(r.by) && !slices.ContainsFunc(r.via, mayNot)
@@ -275,7 +275,7 @@ func (s *Scheduler) removeAmong(numbers []store.JobID, r *request, removed map[s
 		}
 		job := &page.Jobs[0]
 		if !r.may(job.Message.Destination) {
-			err := r.checkAll(func(by *access.Rights) error {
+			err := r.checkAll(func(by *access.Permissions) error {
 				return by.Check(access.Send, job.Message.Destination)
 			})
 			return func() { s.finish(r, err) }

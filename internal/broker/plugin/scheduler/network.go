@@ -89,7 +89,7 @@ func (s *Scheduler) onPassed(from roaming.Request, done func(failed bool)) {
 		s.requests.late++
 		r.done = func(err error) {
 			s.requests.late--
-			// A failure makes the peer repeat the request, which cannot help against a lack of rights.
+			// A failure makes the peer repeat the request, which cannot help against a lack of permissions.
 			done(err != nil && message.KindOf(err) != message.Denied)
 		}
 	}
@@ -127,7 +127,7 @@ func (s *Scheduler) parsePassed(r *request, from roaming.Request) error {
 	for _, user := range from.Users {
 		r.via = append(r.via, s.host.Access.For(user, "a request from another broker"))
 	}
-	return r.checkAll(func(by *access.Rights) error {
+	return r.checkAll(func(by *access.Permissions) error {
 		if r.action == browse {
 			if err := s.host.Ingress.CheckSend(r.m.ReplyTo, by); err != nil {
 				return err
@@ -160,8 +160,8 @@ func (s *Scheduler) awaitsRemovals() bool {
 	return s.requests.late > 0 || network.AwaitsRequests() || network.AwaitedPeer() != ""
 }
 
-// checkAll returns the first error for any of the users whose rights limit a request.
-func (r *request) checkAll(check func(*access.Rights) error) error {
+// checkAll returns the first error for any of the users whose permissions limit a request.
+func (r *request) checkAll(check func(*access.Permissions) error) error {
 	for _, by := range r.via {
 		if err := check(by); err != nil {
 			return err

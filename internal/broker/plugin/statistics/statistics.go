@@ -49,13 +49,13 @@ func (p *Plugin) Start(h *plugin.Host) {
 }
 
 // InterceptSend implements ingress.Interceptor. It refuses a request whose sender may not send to
-// its ReplyTo, because the replies go there with the broker's rights.
+// its ReplyTo, because the replies go there with the broker's permissions.
 func (p *Plugin) InterceptSend(m *message.Message, from ingress.Origin) error {
 	// The name of the request may be a member of a composite.
 	if m.ReplyTo.IsZero() || !strings.Contains(m.Destination.Name, requestPrefix) {
 		return nil
 	}
-	return p.host.Ingress.RightsOf(from).CheckSend(m.ReplyTo)
+	return p.host.Ingress.PermissionsOf(from).CheckSend(m.ReplyTo)
 }
 
 // Wants implements dest.MessageHandler.

@@ -1,5 +1,5 @@
 // Package wildcards is the wildcardAuthorizationPlugin. It restricts which clients may use wildcard
-// and composite names, in addition to the rights of package access.
+// and composite names, in addition to the permissions of package access.
 //
 // Bridges are exempt, because Hopwire's own routing makes such names. Package config therefore
 // demands peerGroups, so that a client cannot pass for a bridge.
@@ -16,7 +16,7 @@ import (
 
 // Plugin refuses the names that its rules do not allow.
 type Plugin struct {
-	Rules *policy.WildcardRights
+	Rules *policy.WildcardPermissions
 	host  *plugin.Host
 }
 

@@ -128,7 +128,7 @@ func withholdConsole(r *Report) {
 	}
 }
 
-// maxNames limits the destinations in one report whose rights are checked.
+// maxNames limits the destinations in one report whose permissions are checked.
 const maxNames = 1000
 
 // namesIn returns the destinations that a report lists without having been asked about them.

@@ -21,19 +21,19 @@ const (
 	retryPeriod      = 5 * time.Second
 )
 
-// RightsOptions describe one of ActiveMQ's two authorization maps in a directory.
-type RightsOptions struct {
+// PermissionsOptions describe one of ActiveMQ's two authorization maps in a directory.
+type PermissionsOptions struct {
 	Cached bool // cachedLDAPAuthorizationMap, not lDAPAuthorizationMap
 	// Attributes has every attribute of the element. Booleans are "true" or "false", and groupClass
 	// is "groups", "users" or, if it matches nobody, "".
 	Attributes map[string]string
-	Refresh    time.Duration // between two loads; 0 keeps the first rights
+	Refresh    time.Duration // between two loads; 0 keeps the first permissions
 	TLS        TLSConfig
 }
 
-// Rights keeps a copy of the rights in a directory. Call First, and then Follow. The other methods
-// may be called at any time, from any goroutine.
-type Rights struct {
+// Permissions keeps a copy of the permissions in a directory. Call First, and then Follow. The
+// other methods may be called at any time, from any goroutine.
+type Permissions struct {
 	directory Directory
 	settings  mapSettings
 	refresh   time.Duration
@@ -45,9 +45,9 @@ type Rights struct {
 	problem atomic.Pointer[string]
 }
 
-// NewRights validates the options, and does not connect.
-func NewRights(o RightsOptions) (_ *Rights, err error) {
-	r := &Rights{refresh: o.Refresh, current: &security.Map{Temp: &security.Rights{}}}
+// NewPermissions validates the options, and does not connect.
+func NewPermissions(o PermissionsOptions) (_ *Permissions, err error) {
+	r := &Permissions{refresh: o.Refresh, current: &security.Map{Temp: &security.Permissions{}}}
 	r.directory.tlsConfig = o.TLS
 	if err := r.directory.parseConnection(o.Attributes); err != nil {
 		return nil, err
@@ -56,16 +56,16 @@ func NewRights(o RightsOptions) (_ *Rights, err error) {
 	return r, err
 }
 
-// First returns the rights to start with. If the directory does not answer soon, they deny
+// First returns the permissions to start with. If the directory does not answer soon, they deny
 // everything.
-func (r *Rights) First(ctx context.Context, log *slog.Logger) *security.Map {
+func (r *Permissions) First(ctx context.Context, log *slog.Logger) *security.Map {
 	r.known.Store(r.update(ctx, firstLoadTimeout, log))
 	return r.current
 }
 
-// Follow calls install whenever the rights have changed, until ctx ends. narrowed says that some
-// right to read may have been withdrawn.
-func (r *Rights) Follow(ctx context.Context, log *slog.Logger,
+// Follow calls install whenever the permissions have changed, until ctx ends. narrowed says that
+// some permission to read may have been withdrawn.
+func (r *Permissions) Follow(ctx context.Context, log *slog.Logger,
 	install func(m *security.Map, narrowed bool)) {
 	for r.failed || r.refresh > 0 {
 		pause := r.refresh
@@ -79,51 +79,51 @@ func (r *Rights) Follow(ctx context.Context, log *slog.Logger,
 		changed := r.update(ctx, loadTimeout, log)
 		if changed {
 			install(r.current, !r.current.KeepsReaders(last))
-			r.known.Store(true) // only now, so that no login overtakes the first rights
+			r.known.Store(true) // only now, so that no login overtakes the first permissions
 		}
 	}
 }
 
-// Known reports whether the rights have ever been read.
-func (r *Rights) Known() bool { return r.known.Load() }
+// Known reports whether the permissions have ever been read.
+func (r *Permissions) Known() bool { return r.known.Load() }
 
-// ErrUnknown refuses a login while the rights have never been read. A client that got in without
-// any right would not subscribe again later, and a session that it resumed would stop keeping
-// messages.
+// ErrUnknown refuses a login while the permissions have never been read. A client that got in
+// without any permission would not subscribe again later, and a session that it resumed would stop
+// keeping messages.
 var ErrUnknown error = &message.Error{Kind: message.Unavailable,
 	Text: "the broker has not read its rights from LDAP yet: try again later"}
 
-// Guard returns an authenticator that fails with ErrUnknown until the rights are known.
-func (r *Rights) Guard(users access.Authenticator) access.Authenticator {
+// Guard returns an authenticator that fails with ErrUnknown until the permissions are known.
+func (r *Permissions) Guard(users access.Authenticator) access.Authenticator {
 	if users == nil {
-		return nil // without authentication nobody has any right
+		return nil // without authentication nobody has any permission
 	}
 	return guard{r, users}
 }
 
 type guard struct {
-	rights *Rights
-	users  access.Authenticator
+	perms *Permissions
+	users access.Authenticator
 }
 
 // Authenticate implements access.Authenticator.
 func (g guard) Authenticate(l access.Login) (message.Principal, error) {
-	if !g.rights.Known() {
+	if !g.perms.Known() {
 		return message.Principal{}, ErrUnknown
 	}
 	return g.users.Authenticate(l)
 }
 
-// Problems says why the rights are missing or out of date, if they are.
-func (r *Rights) Problems() []string {
+// Problems says why the permissions are missing or out of date, if they are.
+func (r *Permissions) Problems() []string {
 	if p := r.problem.Load(); p != nil && *p != "" {
 		return []string{*p}
 	}
 	return nil
 }
 
-// update reads the rights, and reports whether they have changed. It logs only what is new.
-func (r *Rights) update(ctx context.Context, timeout time.Duration, log *slog.Logger) bool {
+// update reads the permissions, and reports whether they have changed. It logs only what is new.
+func (r *Permissions) update(ctx context.Context, timeout time.Duration, log *slog.Logger) bool {
 	m, notes, err := r.load(ctx, timeout)
 	if ctx.Err() != nil {
 		return false
@@ -163,7 +163,8 @@ func (r *Rights) update(ctx context.Context, timeout time.Duration, log *slog.Lo
 	return changed
 }
 
-func (r *Rights) load(ctx context.Context, timeout time.Duration) (*security.Map, []string, error) {
+func (r *Permissions) load(ctx context.Context,
+	timeout time.Duration) (*security.Map, []string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c, err := r.directory.connect(ctx)
@@ -173,7 +174,7 @@ func (r *Rights) load(ctx context.Context, timeout time.Duration) (*security.Map
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.socket.Close() })()
 	l := &loader{connection: c, mapSettings: &r.settings, members: map[string]member{},
-		rights: map[message.Destination]*security.Rights{}}
+		perms: map[message.Destination]*security.Permissions{}}
 	m, err := l.load()
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("the searches did not end within %v", timeout)

@@ -21,23 +21,23 @@ const (
 	maxNotes   = 10
 )
 
-// loader reads the rights once.
+// loader reads the permissions once.
 type loader struct {
 	*connection
 	*mapSettings
-	rights  map[message.Destination]*security.Rights
+	perms   map[message.Destination]*security.Permissions
 	members map[string]member // by DN
 	notes   []string          // about entries that were skipped
 	missing int               // areas whose base does not exist
 }
 
-// member is a group or a user that has a right. Without a name it is nobody.
+// member is a group or a user that has a permission. Without a name it is nobody.
 type member struct {
 	name   string
 	isUser bool
 }
 
-// load returns all rights, or an error if any part of them could not be read.
+// load returns all permissions, or an error if any part of them could not be read.
 func (l *loader) load() (*security.Map, error) {
 	for i := range l.areas {
 		if err := l.loadArea(&l.areas[i]); err != nil {
@@ -49,18 +49,18 @@ func (l *loader) load() (*security.Map, error) {
 	}
 	m := &security.Map{}
 	if !l.cached { // only the cached map leaves temporary destinations open if it has no entry
-		m.Temp = &security.Rights{}
+		m.Temp = &security.Permissions{}
 	}
-	for _, d := range slices.SortedFunc(maps.Keys(l.rights), func(a, b message.Destination) int {
+	for _, d := range slices.SortedFunc(maps.Keys(l.perms), func(a, b message.Destination) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	}) {
 		if d.IsTemp() {
-			m.Temp = l.rights[d]
+			m.Temp = l.perms[d]
 			continue
 		}
 		isPattern := l.cached || d == allAdvisories && l.is("useAdvisorySearchBase")
 		m.Entries = append(m.Entries,
-			security.Entry{Destination: d, Rights: *l.rights[d], Literal: !isPattern})
+			security.Entry{Destination: d, Permissions: *l.perms[d], Literal: !isPattern})
 	}
 	m.Index()
 	return m, nil
@@ -72,19 +72,19 @@ func (l *loader) loadArea(a *area) error {
 	if err != nil {
 		return err
 	}
-	for right, filter := range l.filters {
+	for perm, filter := range l.filters {
 		pages := 0
-		err := l.eachPage(base, filter, l.attributes[right], func(page []*goldap.Entry) error {
+		err := l.eachPage(base, filter, l.attributes[perm], func(page []*goldap.Entry) error {
 			pages++
 			for _, e := range page {
-				if err := l.add(a, access.Right(right), e, len(baseDN.RDNs)); err != nil {
+				if err := l.add(a, access.Permission(perm), e, len(baseDN.RDNs)); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 		switch {
-		case right == 0 && pages == 0 && goldap.IsErrorWithCode(err, goldap.LDAPResultNoSuchObject):
+		case perm == 0 && pages == 0 && goldap.IsErrorWithCode(err, goldap.LDAPResultNoSuchObject):
 			l.note("%s %q does not exist, or connectionUsername may not read it", a.option, base)
 			l.missing++
 			return nil
@@ -125,8 +125,8 @@ func (l *loader) eachPage(base, filter, attribute string, visit func([]*goldap.E
 	return fmt.Errorf("it has more than %d results", maxResults)
 }
 
-// add grants a right to the members of a permission entry.
-func (l *loader) add(a *area, right access.Right, e *goldap.Entry, baseLength int) error {
+// add grants a permission to the members of a permission entry.
+func (l *loader) add(a *area, perm access.Permission, e *goldap.Entry, baseLength int) error {
 	dn, err := goldap.ParseDN(e.DN)
 	if err != nil {
 		return err
@@ -147,13 +147,13 @@ func (l *loader) add(a *area, right access.Right, e *goldap.Entry, baseLength in
 	}) {
 		return fmt.Errorf("the server returns only some members of %.200q; put them in a group", e.DN)
 	}
-	if l.rights[d] == nil {
-		l.rights[d] = &security.Rights{}
+	if l.perms[d] == nil {
+		l.perms[d] = &security.Permissions{}
 	}
-	if l.cached { // as in ActiveMQ, the last of several entries for one right counts
-		l.rights[d].Revoke(right)
+	if l.cached { // as in ActiveMQ, the last of several entries for one permission counts
+		l.perms[d].Revoke(perm)
 	}
-	for _, value := range e.GetEqualFoldAttributeValues(l.attributes[right]) {
+	for _, value := range e.GetEqualFoldAttributeValues(l.attributes[perm]) {
 		m, known := l.members[value]
 		if !known {
 			if m, err = l.resolve(value); err != nil {
@@ -162,7 +162,7 @@ func (l *loader) add(a *area, right access.Right, e *goldap.Entry, baseLength in
 			l.members[value] = m
 		}
 		if m.name != "" {
-			l.rights[d].Grant(right, m.name, m.isUser)
+			l.perms[d].Grant(perm, m.name, m.isUser)
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (l *loader) resolve(dn string) (m member, err error) {
 		parsed, err := goldap.ParseDN(dn)
 		if err != nil || len(parsed.RDNs) == 0 || valueOf(parsed.RDNs[0]) == "*" {
 			l.note("member %.200q is not the DN of a group", dn)
-			return m, nil //nolint:nilerr // one bad member must not hold back all other rights
+			return m, nil //nolint:nilerr // one bad member must not hold back all other permissions
 		}
 		return member{name: valueOf(parsed.RDNs[0])}, nil
 	case l.is("legacyGroupMapping"):

@@ -9,14 +9,14 @@ import (
 func (p *Peering) MayResumeDurable(k network.DurableKey, as *message.Principal,
 	peer message.BrokerID) bool {
 	s := p.dests.FindDurable(k.ClientID, k.Name)
-	return s == nil || s.MayResume(p.ingress.BridgeRights(as, peer))
+	return s == nil || s.MayResume(p.ingress.BridgePermissions(as, peer))
 }
 
 // MayDeleteDurable implements session.Durables.
 func (p *Peering) MayDeleteDurable(k network.DurableKey, as *message.Principal,
 	peer message.BrokerID) bool {
 	s := p.dests.FindDurable(k.ClientID, k.Name)
-	return s == nil || s.MayDelete(p.ingress.BridgeRights(as, peer))
+	return s == nil || s.MayDelete(p.ingress.BridgePermissions(as, peer))
 }
 
 // checkOwner returns an error if the subscription would consume from a durable subscription that
@@ -25,9 +25,9 @@ func (n *subscription) checkOwner() error {
 	switch s := n.p.dests.FindDurable(n.sub.Info.ClientID, n.sub.Info.SubscriptionName); {
 	case s == nil:
 	case n.sub.Successor != 0:
-		return s.CheckDelete(n.rights)
+		return s.CheckDelete(n.perms)
 	case n.sub.Durable != nil:
-		return s.CheckBridge(n.rights)
+		return s.CheckBridge(n.perms)
 	}
 	return nil
 }

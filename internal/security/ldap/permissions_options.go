@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// rightOptions names the options that exist once for each right.
-var rightOptions = [...]struct{ cachedFilter, filter, attribute string }{
+// permissionOptions names the options that exist once for each permission.
+var permissionOptions = [...]struct{ cachedFilter, filter, attribute string }{
 	access.Read:  {"readPermissionGroupSearchFilter", "readBase", "readAttribute"},
 	access.Write: {"writePermissionGroupSearchFilter", "writeBase", "writeAttribute"},
 	access.Admin: {"adminPermissionGroupSearchFilter", "adminBase", "adminAttribute"},
@@ -38,7 +38,7 @@ type mapSettings struct {
 	cached              bool
 	options             map[string]string
 	areas               []area
-	filters, attributes [len(rightOptions)]string
+	filters, attributes [len(permissionOptions)]string
 }
 
 // allAdvisories is the destination of advisorySearchBase.
@@ -46,7 +46,7 @@ var allAdvisories = message.Destination{Kind: message.Topic, Name: "ActiveMQ.Adv
 
 func parseMapOptions(cached bool, o map[string]string) (s mapSettings, err error) {
 	s = mapSettings{cached: cached, options: o}
-	for right, names := range rightOptions {
+	for perm, names := range permissionOptions {
 		option, attribute := names.filter, o[names.attribute]
 		if cached {
 			option, attribute = names.cachedFilter, o["permissionGroupMemberAttribute"]
@@ -55,8 +55,8 @@ func parseMapOptions(cached bool, o map[string]string) (s mapSettings, err error
 		if !strings.HasPrefix(text, "(") {
 			text = "(" + text + ")"
 		}
-		s.filters[right], s.attributes[right] = toRFC4515(text), attribute
-		if _, err := goldap.CompileFilter(s.filters[right]); err != nil {
+		s.filters[perm], s.attributes[perm] = toRFC4515(text), attribute
+		if _, err := goldap.CompileFilter(s.filters[perm]); err != nil {
 			return s, advice.New(option+" is not a valid search filter", "write one like (cn=read)")
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"hopwire/test/kit/must"
 )
 
-// Form is a way to keep rights in the directory, and the name of the unit that has them.
+// Form is a way to keep permissions in the directory, and the name of the unit that has them.
 type Form string
 
 // The forms of ActiveMQ's authorization maps.
@@ -64,8 +64,8 @@ var grants = [][4]string{
 	{"cn=uncreated,ou=queues", "staff", "staff", ""},
 }
 
-// rights returns the entries of grants, once in each form.
-func rights() string {
+// permissions returns the entries of grants, once in each form.
+func permissions() string {
 	var b strings.Builder
 	add := func(dn, class string, lines ...string) {
 		name, _, _ := strings.Cut(dn, ",")
@@ -81,13 +81,13 @@ func rights() string {
 			if strings.HasPrefix(parent, "cn=") {
 				add(parent, "applicationProcess")
 			}
-			for i, right := range []string{"read", "write", "admin"} {
+			for i, perm := range []string{"read", "write", "admin"} {
 				var members []string
 				for name := range strings.FieldsSeq(g[i+1]) {
 					members = append(members, "member: "+f.member(name)+"\n")
 				}
 				if members != nil {
-					add("cn="+right+","+parent, "groupOfNames", members...)
+					add("cn="+perm+","+parent, "groupOfNames", members...)
 				}
 			}
 		}
@@ -103,12 +103,12 @@ func (s *Server) asRoot() *goldap.Conn {
 	return c
 }
 
-// Grant gives an existing right of a queue to one group only.
-func (s *Server) Grant(f Form, right, queue, group string) {
+// Grant gives an existing permission of a queue to one group only.
+func (s *Server) Grant(f Form, perm, queue, group string) {
 	s.t.Helper()
 	c := s.asRoot()
 	defer c.Close()
-	change := goldap.NewModifyRequest("cn="+right+",cn="+queue+",ou=queues,"+f.base(), nil)
+	change := goldap.NewModifyRequest("cn="+perm+",cn="+queue+",ou=queues,"+f.base(), nil)
 	change.Replace("member", []string{f.member(group)})
 	must.OK(s.t, c.Modify(change))
 }
@@ -122,9 +122,9 @@ func (s *Server) AddQueues(f Form, n int) {
 		queue := goldap.NewAddRequest(fmt.Sprintf("cn=many.%d,ou=queues,%s", i, f.base()), nil)
 		queue.Attribute("objectClass", []string{"applicationProcess"})
 		must.OK(s.t, c.Add(queue))
-		right := goldap.NewAddRequest("cn=write,"+queue.DN, nil)
-		right.Attribute("objectClass", []string{"groupOfNames"})
-		right.Attribute("member", []string{f.member("staff")})
-		must.OK(s.t, c.Add(right))
+		perm := goldap.NewAddRequest("cn=write,"+queue.DN, nil)
+		perm.Attribute("objectClass", []string{"groupOfNames"})
+		perm.Attribute("member", []string{f.member("staff")})
+		must.OK(s.t, c.Add(perm))
 	}
 }

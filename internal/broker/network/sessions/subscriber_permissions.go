@@ -45,7 +45,7 @@ func (t *Subscribers) checkUser(cl *claim) (asksAgain bool, err error) {
 // unless the user has the subscription too, because another user can make one with the same name
 // during an outage. s is this broker's session, or nil.
 func (cl *claim) dropForeignStates(s *subscriber) error {
-	r := cl.conn.Rights
+	r := cl.conn.Permissions
 	hasOwn := s != nil && len(s.subscriptions) > 0
 	var foreign *sessionState
 	isForeign := func(st *sessionState) bool {
@@ -80,9 +80,8 @@ func (st *sessionState) dropForeignEnds(user string) {
 func (t *Subscribers) maySendState(m *sessionMessage, from roaming.Route) bool {
 	id := m.ClientID
 	if cl := t.claims[id]; cl != nil && cl.wanted != nil {
-		return !slices.ContainsFunc(cl.conn.Rights.Readable(cl.wanted.topic()), func(topic string) bool {
-			return !from.MayRead(topic)
-		})
+		return !slices.ContainsFunc(cl.conn.Permissions.Readable(cl.wanted.topic()),
+			func(topic string) bool { return !from.MayRead(topic) })
 	}
 	if s := t.byClientID[id]; s != nil && s.subscriptions[jmsFilter] != nil {
 		return s.isReadable(s.subscriptions[jmsFilter], from)
@@ -96,7 +95,7 @@ func (t *Subscribers) maySendState(m *sessionMessage, from roaming.Route) bool {
 }
 
 // mayBeTakenBy is dest.Durable.MayResume for the subscription of a session state.
-func (st *sessionState) mayBeTakenBy(r *access.Rights) bool {
+func (st *sessionState) mayBeTakenBy(r *access.Permissions) bool {
 	if r.IsUser(st.User) || len(st.Subscriptions) == 0 {
 		return true
 	}
@@ -109,8 +108,8 @@ func (st *sessionState) mayBeTakenBy(r *access.Rights) bool {
 }
 
 func (s *subscriber) permits(st *sessionState) bool {
-	if s.rights == nil && s.header.User != "" { // the permissions are unknown since a restart
+	if s.perms == nil && s.header.User != "" { // the permissions are unknown since a restart
 		return st.User == s.header.User
 	}
-	return st.mayBeTakenBy(s.rights)
+	return st.mayBeTakenBy(s.perms)
 }

@@ -10,26 +10,26 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// Rights lists the grants of restricted users on a broker. Users that are not listed may do
+// Permissions lists the grants of restricted users on a broker. Users that are not listed may do
 // everything. It may be changed while the broker is down.
-type Rights map[string][]Grant
+type Permissions map[string][]Grant
 
-// Grant gives rights to the destinations that match To. Letters is a subset of "rwa", for read,
-// write and admin. With "f" too, the user may subscribe to wider filters, as {user} allows.
+// Grant gives permissions to the destinations that match To. Letters is a subset of "rwa", for
+// read, write and admin. With "f" too, the user may subscribe to wider filters, as {user} allows.
 type Grant struct {
 	Letters string
 	To      message.Destination
 }
 
 // May implements broker.Authorizer.
-func (r Rights) May(p *message.Principal, right access.Right, d message.Destination) bool {
+func (r Permissions) May(p *message.Principal, perm access.Permission, d message.Destination) bool {
 	grants, bound := r[p.User]
-	letter := "rwa"[right]
+	letter := "rwa"[perm]
 	for _, g := range grants {
 		if strings.IndexByte(g.Letters, letter) >= 0 && policy.Covers(g.To, d) {
 			return true
 		}
-		wider := right == access.Read && d.IsPattern() && strings.Contains(g.Letters, "f")
+		wider := perm == access.Read && d.IsPattern() && strings.Contains(g.Letters, "f")
 		if _, overlaps := policy.Intersect(g.To, d); wider && overlaps {
 			return true
 		}
@@ -38,10 +38,10 @@ func (r Rights) May(p *message.Principal, right access.Right, d message.Destinat
 }
 
 // Groups implements broker.Authorizer. There are no groups.
-func (Rights) Groups(access.Right, message.Destination) []string { return nil }
+func (Permissions) Groups(access.Permission, message.Destination) []string { return nil }
 
 // Readable implements broker.Authorizer.
-func (r Rights) Readable(p *message.Principal) (out []message.Destination) {
+func (r Permissions) Readable(p *message.Principal) (out []message.Destination) {
 	grants, bound := r[p.User]
 	if !bound {
 		return allTopics
@@ -57,26 +57,26 @@ func (r Rights) Readable(p *message.Principal) (out []message.Destination) {
 var allTopics = []message.Destination{{Kind: message.Topic, Name: ">"}}
 
 // Authenticate implements broker.Authenticator. It accepts every login.
-func (r Rights) Authenticate(l access.Login) (message.Principal, error) {
+func (r Permissions) Authenticate(l access.Login) (message.Principal, error) {
 	return message.Principal{User: l.UserName}, nil
 }
 
 // apply turns authorization on, unless r is nil.
-func (r Rights) apply(o *broker.Options) {
+func (r Permissions) apply(o *broker.Options) {
 	if r != nil {
 		o.Authorizer, o.Authenticator = r, r
 	}
 }
 
 // user returns the local user of a connector's bridges.
-func (r Rights) user(o *options.Options) *message.Principal {
+func (r Permissions) user(o *options.Options) *message.Principal {
 	if r == nil {
 		return nil
 	}
 	return &message.Principal{User: o.UserName}
 }
 
-// Permits reports whether a user of this broker's Rights has a right to a destination.
-func (n *Node) Permits(user string, right access.Right, d message.Destination) bool {
-	return n.cfg.Rights.May(&message.Principal{User: user}, right, d)
+// Permits reports whether a user of this broker's Permissions has a permission to a destination.
+func (n *Node) Permits(user string, perm access.Permission, d message.Destination) bool {
+	return n.cfg.Permissions.May(&message.Principal{User: user}, perm, d)
 }

@@ -9,10 +9,10 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// Action is an operation that needs a right.
+// Action is an operation that needs a permission.
 type Action struct {
-	right Right
-	verb  string // as in ActiveMQ's error messages
+	perm Permission
+	verb string // as in ActiveMQ's error messages
 }
 
 // The actions.
@@ -30,8 +30,8 @@ const (
 	maxCachedNameBytes = 256
 )
 
-// Rights checks the actions of one connection or bridge. A nil *Rights allows everything.
-type Rights struct {
+// Permissions checks the actions of one connection or bridge. A nil *Permissions allows everything.
+type Permissions struct {
 	control  *Control
 	user     message.Principal
 	label    string
@@ -41,32 +41,32 @@ type Rights struct {
 	lastSend message.Destination // the latest destination that passed CheckSend
 
 	generation int  // of the Control when the cache was last valid
-	forgotRead bool // a granted right to read may be missing from the cache
+	forgotRead bool // a granted permission to read may be missing from the cache
 
 	everything *bool // the result of HasEverything, or nil
 }
 
 // Principal returns the user, or nil if everything is allowed.
-func (r *Rights) Principal() *message.Principal {
+func (r *Permissions) Principal() *message.Principal {
 	if r == nil {
 		return nil
 	}
 	return &r.user
 }
 
-// cached has one bit for each Right.
+// cached has one bit for each Permission.
 type cached struct{ asked, granted uint8 }
 
-// Has reports whether the user has a right on a destination that is not a composite. It neither
-// counts nor logs a denial.
-func (r *Rights) Has(right Right, d message.Destination) bool {
+// Has reports whether the user has a permission on a destination that is not a composite. It
+// neither counts nor logs a denial.
+func (r *Permissions) Has(perm Permission, d message.Destination) bool {
 	if r == nil {
 		return true
 	}
 	if r.generation != r.control.generation {
 		r.Refresh()
 	}
-	bit := uint8(1) << right
+	bit := uint8(1) << perm
 	k := r.cache[d]
 	if k.asked&bit == 0 {
 		if len(r.cache) >= maxCached {
@@ -74,20 +74,20 @@ func (r *Rights) Has(right Right, d message.Destination) bool {
 			r.forgotRead = true
 		}
 		k.asked |= bit
-		if r.control.authenticated && r.ask(right, d) {
+		if r.control.authenticated && r.ask(perm, d) {
 			k.granted |= bit
 		}
 		if len(d.Name) <= maxCachedNameBytes {
 			r.cache[d] = k
-		} else if right == Read {
+		} else if perm == Read {
 			r.forgotRead = true
 		}
 	}
 	return k.granted&bit != 0
 }
 
-// HasEverything reports whether the user has all rights to all destinations.
-func (r *Rights) HasEverything() bool {
+// HasEverything reports whether the user has all permissions to all destinations.
+func (r *Permissions) HasEverything() bool {
 	if r == nil {
 		return true
 	}
@@ -107,9 +107,9 @@ func (r *Rights) HasEverything() bool {
 	return *r.everything
 }
 
-// Refresh discards the decisions of a replaced authorizer. It reports whether a right to read that
-// was granted may have been lost.
-func (r *Rights) Refresh() (lostRead bool) {
+// Refresh discards the decisions of a replaced authorizer. It reports whether a permission to read
+// that was granted may have been lost.
+func (r *Permissions) Refresh() (lostRead bool) {
 	const read = 1 << Read
 	r.everything = nil
 	r.generation, r.lastSend = r.control.generation, message.Destination{}
@@ -125,31 +125,31 @@ func (r *Rights) Refresh() (lostRead bool) {
 }
 
 // ask consults the authorizer. A wildcard queue receives the messages of every name that it
-// matches, so it needs the right on all of those names.
-func (r *Rights) ask(right Right, d message.Destination) bool {
+// matches, so it needs the permission on all of those names.
+func (r *Permissions) ask(perm Permission, d message.Destination) bool {
 	names := []message.Destination{d}
 	if r.control.dests.IsWildcardQueue(d) {
 		names = policy.Probes(d)
 	}
 	return !slices.ContainsFunc(names, func(name message.Destination) bool {
-		return !r.control.authorizer.May(&r.user, right, name)
+		return !r.control.authorizer.May(&r.user, perm, name)
 	})
 }
 
 // Check returns an error of kind Denied unless the action is allowed on the destination, or on all
 // members of a composite.
-func (r *Rights) Check(a Action, d message.Destination) error {
+func (r *Permissions) Check(a Action, d message.Destination) error {
 	if r == nil {
 		return nil
 	}
 	if !d.IsComposite() {
-		if r.Has(a.right, d) {
+		if r.Has(a.perm, d) {
 			return nil
 		}
 		return r.deny(a, d, d)
 	}
 	for _, m := range d.Split() {
-		if !r.Has(a.right, m) {
+		if !r.Has(a.perm, m) {
 			return r.deny(a, m, d)
 		}
 	}
@@ -158,7 +158,7 @@ func (r *Rights) Check(a Action, d message.Destination) error {
 
 // CheckAutoCreate returns an error if using the destination would create one that the user may not
 // create.
-func (r *Rights) CheckAutoCreate(d message.Destination) error {
+func (r *Permissions) CheckAutoCreate(d message.Destination) error {
 	if r == nil {
 		return nil
 	}
@@ -178,13 +178,13 @@ func (r *Rights) CheckAutoCreate(d message.Destination) error {
 
 // MayAutoCreate reports whether a destination exists or the user may create it. Advisory topics
 // always exist, and temporary destinations are never created by use.
-func (r *Rights) MayAutoCreate(d message.Destination) bool {
+func (r *Permissions) MayAutoCreate(d message.Destination) bool {
 	return r == nil || r.control.dests.Exists(d) || d.IsAdvisory() || d.IsTemp() || r.Has(Admin, d)
 }
 
 // CheckSend combines Check and CheckAutoCreate for a message. Repeated sends to one destination
 // take a short path.
-func (r *Rights) CheckSend(to message.Destination) error {
+func (r *Permissions) CheckSend(to message.Destination) error {
 	if r == nil || r.lastSend == to && r.generation == r.control.generation &&
 		r.control.dests.Exists(to) {
 		return nil
@@ -201,7 +201,7 @@ func (r *Rights) CheckSend(to message.Destination) error {
 
 // MayReceive reports whether a wildcard consumer may receive from a matching destination. A denial
 // is counted but is not an error.
-func (r *Rights) MayReceive(d message.Destination) bool {
+func (r *Permissions) MayReceive(d message.Destination) bool {
 	if r.Has(Read, d) {
 		return true
 	}
@@ -211,7 +211,7 @@ func (r *Rights) MayReceive(d message.Destination) bool {
 
 // deny records and logs a denial on d, which is the destination that the command named or a member
 // of it. The error has ActiveMQ's text.
-func (r *Rights) deny(a Action, d, named message.Destination) error {
+func (r *Permissions) deny(a Action, d, named message.Destination) error {
 	r.count(a, d)
 	text := "User is not authenticated."
 	if r.control.authenticated {
@@ -225,7 +225,7 @@ func (r *Rights) deny(a Action, d, named message.Destination) error {
 	if r.user.User == "" {
 		label += ", which has no user name"
 	}
-	if cause := r.causeOf(a.right, d); cause != "" {
+	if cause := r.causeOf(a.perm, d); cause != "" {
 		label += "; " + cause
 	}
 	if r.isBridge { // a client's connection counts its own refusals
@@ -237,7 +237,7 @@ func (r *Rights) deny(a Action, d, named message.Destination) error {
 	return message.Errorf(message.Denied, "%s", text)
 }
 
-func (r *Rights) count(a Action, d message.Destination) {
+func (r *Permissions) count(a Action, d message.Destination) {
 	c := r.control
 	c.dests.CountReason(d, message.AccessDenied)
 	c.denials.add(denialKey{r.user.User, a, d}, r, c.rt.Mono())

@@ -10,9 +10,9 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// bridgeRights gives the bridge user "net" all permissions on OPEN.>, and the group filled in for
-// %s read access to SECRET.>. The user "mute" is like "net", but cannot read advisories.
-const bridgeRights = `<simpleAuthenticationPlugin><users>` +
+// bridgePermissions gives the bridge user "net" all permissions on OPEN.>, and the group filled in
+// for %s read access to SECRET.>. The user "mute" is like "net", but cannot read advisories.
+const bridgePermissions = `<simpleAuthenticationPlugin><users>` +
 	`<authenticationUser username="boss" password="p" groups="admins"/>` +
 	`<authenticationUser username="net" password="p" groups="bridges,hear"/>` +
 	`<authenticationUser username="mute" password="p" groups="bridges"/>` +
@@ -70,7 +70,7 @@ const (
 func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
-		b := ruled(t, p.b, "b", fmt.Sprintf(bridgeRights, "bridges"), nil, "", "")
+		b := ruled(t, p.b, "b", fmt.Sprintf(bridgePermissions, "bridges"), nil, "", "")
 		a := ruled(t, p.a, "a", "", b, `remoteUserName="net" remotePassword="p"`, "")
 		d := jms.Start(t, jms.V5)
 		there := boss(t, d, b)
@@ -105,7 +105,7 @@ func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		b := ruled(t, p.b, "b", "", nil, "", "")
-		a := ruled(t, p.a, "a", fmt.Sprintf(bridgeRights, "nobody"), b,
+		a := ruled(t, p.a, "a", fmt.Sprintf(bridgePermissions, "nobody"), b,
 			`userName="net" password="p"`, "")
 		d := jms.Start(t, jms.V5)
 		there := d.Connect(b.URL())
@@ -135,7 +135,7 @@ func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
 func TestABridgeThatMayNotHearOfDemandIsDegradedAndSaysWhy(t *testing.T) {
 	t.Parallel()
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
-		b := ruled(t, k, "b", fmt.Sprintf(bridgeRights, "bridges"), nil, "", "")
+		b := ruled(t, k, "b", fmt.Sprintf(bridgePermissions, "bridges"), nil, "", "")
 		a := ruled(t, broker.Hopwire, "a", "", b, `remoteUserName="mute" remotePassword="p"`,
 			`<staticallyIncludedDestinations><queue physicalName="OPEN.S"/>`+
 				`</staticallyIncludedDestinations>`)

@@ -10,7 +10,7 @@ import (
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
 // it. A user other than the session's must be allowed to read all that it subscribes to. Anybody
 // may resume a session that has no user, but only provisionally without that permission.
-func (s *Device) checkUser(r *access.Rights, ends bool) error {
+func (s *Device) checkUser(r *access.Permissions, ends bool) error {
 	if r == nil || s.hasUser() && r.IsUser(s.header.User) || !s.hasUser() && !ends {
 		return nil
 	}
@@ -26,7 +26,7 @@ func (s *Device) checkUser(r *access.Rights, ends bool) error {
 
 func (s *session) hasUser() bool { return s.header.User != "" && !s.header.Provisional }
 
-func (s *session) mayTake(r *access.Rights, sub *Subscription, ends bool) bool {
+func (s *session) mayTake(r *access.Permissions, sub *Subscription, ends bool) bool {
 	switch d := s.t.dests.FindDurable(s.header.ClientID, sub.Durable); {
 	case sub.Queue != "":
 		return r.Has(access.Read, sub.queue())
@@ -55,15 +55,15 @@ func (s *Subscription) reads() []string {
 	return s.Reads
 }
 
-// withRights returns s with KeepQueue and Reads set according to a user's rights. It returns a copy
-// if that changes a field.
-func (s *Subscription) withRights(r *access.Rights) *Subscription {
+// withPermissions returns s with KeepQueue and Reads set according to a user's permissions. It
+// returns a copy if that changes a field.
+func (s *Subscription) withPermissions(r *access.Permissions) *Subscription {
 	keep := s.Queue != "" && !r.Has(access.Admin, s.queue())
 	var reads []string
 	if r != nil && !s.KeepsOwn() {
 		if reads = r.Readable(s.topic()); slices.Contains(reads, s.Topic) {
 			reads = nil
-		} else if reads == nil { // the right may come back
+		} else if reads == nil { // the permission may come back
 			reads = s.Reads
 		}
 	}
@@ -74,15 +74,15 @@ func (s *Subscription) withRights(r *access.Rights) *Subscription {
 	return s
 }
 
-// applyRights records the permissions of a user who connects to an offline session.
-func (s *Device) applyRights(r *access.Rights) {
+// applyPermissions records the permissions of a user who connects to an offline session.
+func (s *Device) applyPermissions(r *access.Permissions) {
 	provisional := false
 	for _, old := range s.Subscriptions() {
 		if r != nil && !s.hasUser() && !s.mayTake(r, old, false) {
 			provisional = true
-		} else if sub := old.withRights(r); sub != old {
+		} else if sub := old.withPermissions(r); sub != old {
 			s.set(sub)
 		}
 	}
-	s.rights, s.header.Provisional = r, provisional
+	s.perms, s.header.Provisional = r, provisional
 }

@@ -18,7 +18,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func open(t *testing.T, plugin string) (*ldap.Rights, error) {
+func open(t *testing.T, plugin string) (*ldap.Permissions, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "activemq.xml")
 	err := os.WriteFile(file, []byte(`<broker xmlns="http://activemq.apache.org/schema/core">`+
@@ -30,7 +30,7 @@ func open(t *testing.T, plugin string) (*ldap.Rights, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return settings.LDAPRights(c.Broker().Authorization.LDAP)
+	return settings.LDAPPermissions(c.Broker().Authorization.LDAP)
 }
 
 func load(t *testing.T, plugin string) (m *security.Map, problems string) {
@@ -48,7 +48,7 @@ func staffWrites(m *security.Map, kind message.Kind, name string) bool {
 		message.Destination{Kind: kind, Name: name})
 }
 
-func TestRightsAreReadWholeOrNotAtAll(t *testing.T) {
+func TestPermissionsAreReadWholeOrNotAtAll(t *testing.T) {
 	const n = 1100 // three pages
 	directory := slapd.New(t, nil).Start()
 	for _, form := range []slapd.Form{slapd.Legacy, slapd.Plain} {

@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/manage"
 )
 
-func TestAPeerWithLimitedRightsDoesNotLearnTheMemberOfAClient(t *testing.T) {
+func TestAPeerWithLimitedPermissionsDoesNotLearnTheMemberOfAClient(t *testing.T) {
 	x := &manage.Explanation{Rows: []manage.ExplanationRow{{Member: "mq2:61619"}}}
 	redactExplanation(x)
 	if got := x.Rows[0].Member; got != "" {

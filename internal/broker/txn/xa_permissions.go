@@ -42,7 +42,7 @@ func (tx *Tx) work() *work {
 
 // noteUser records that a connection's user takes part in an open branch.
 func (tx *Tx) noteUser(c *conn.Conn) {
-	if tx.branch == nil || !tx.IsOpen() || (c.Rights == nil && !tx.m.cfg.ScopeByUser) {
+	if tx.branch == nil || !tx.IsOpen() || (c.Permissions == nil && !tx.m.cfg.ScopeByUser) {
 		return
 	}
 	if tx.branch.work == nil {
@@ -66,7 +66,7 @@ func (w *work) add(list *[]message.Destination, name message.Destination) {
 }
 
 // mayUse reports whether the connection's user may see, join and complete a branch.
-func (s *Set) mayUse(tx *Tx) bool { return !s.isOutOfScope(tx) && tx.isOpenTo(s.conn.Rights) }
+func (s *Set) mayUse(tx *Tx) bool { return !s.isOutOfScope(tx) && tx.isOpenTo(s.conn.Permissions) }
 
 // isOutOfScope reports whether ScopeByUser hides a branch from the connection's user.
 func (s *Set) isOutOfScope(tx *Tx) bool {
@@ -76,17 +76,17 @@ func (s *Set) isOutOfScope(tx *Tx) bool {
 
 // isOpenTo reports whether a user may see, join and complete a transaction. An open branch is
 // listed nowhere, and its transaction manager may join connections of several users into it.
-func (tx *Tx) isOpenTo(r *access.Rights) bool {
+func (tx *Tx) isOpenTo(r *access.Permissions) bool {
 	w := tx.work()
 	return w == nil || r == nil || tx.IsOpen() || slices.ContainsFunc(w.Users, r.IsUser) ||
 		!w.TooMany && hasOnAll(r, access.Write, w.Sends) && hasOnAll(r, access.Read, w.Acks)
 }
 
-// hasOnAll reports whether a user has a right, or admin, on all that some names and patterns match.
-func hasOnAll(r *access.Rights, right access.Right, names []message.Destination) bool {
+// hasOnAll reports whether a user has perm, or admin, on all that some names and patterns match.
+func hasOnAll(r *access.Permissions, perm access.Permission, names []message.Destination) bool {
 	for _, name := range names {
 		for _, d := range policy.Probes(name) {
-			if !r.Has(right, d) && !r.Has(access.Admin, d) {
+			if !r.Has(perm, d) && !r.Has(access.Admin, d) {
 				return false
 			}
 		}
@@ -94,8 +94,8 @@ func hasOnAll(r *access.Rights, right access.Right, names []message.Destination)
 	return true
 }
 
-// checkRights returns an error if the connection's user may not use a branch, which may be nil.
-func (s *Set) checkRights(tx *Tx) error {
+// checkPermissions fails if the connection's user may not use a branch, which may be nil.
+func (s *Set) checkPermissions(tx *Tx) error {
 	if tx == nil || s.mayUse(tx) {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (s *Set) checkRights(tx *Tx) error {
 		return message.WithReason(message.AccessDenied, notStarted(tx.id))
 	}
 	first := slices.Concat(w.Sends, w.Acks)[0] // without any, the work would allow everybody
-	return s.conn.Rights.DenyStored("use transaction "+tx.id.String(), first,
+	return s.conn.Permissions.DenyStored("use transaction "+tx.id.String(), first,
 		"it is the work of user "+strings.Join(w.Users, ", ")+"; another needs its rights, or admin")
 }
 

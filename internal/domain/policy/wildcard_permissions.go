@@ -16,9 +16,9 @@ const (
 	ToCreate
 )
 
-// WildcardRights are the rules of the wildcardAuthorizationPlugin. As in ActiveMQ, a kind of name
-// without any entry is not restricted.
-type WildcardRights struct {
+// WildcardPermissions are the rules of the wildcardAuthorizationPlugin. As in ActiveMQ, a kind of
+// name without any entry is not restricted.
+type WildcardPermissions struct {
 	Wildcards, Composites []WildcardEntry
 }
 
@@ -34,7 +34,8 @@ type WildcardEntry struct {
 
 // Allows reports whether a user may use a name. Each member of a composite needs an entry of
 // Composites, and each wildcard one of Wildcards.
-func (r *WildcardRights) Allows(p *message.Principal, use WildcardUse, d message.Destination) bool {
+func (r *WildcardPermissions) Allows(p *message.Principal, use WildcardUse,
+	d message.Destination) bool {
 	anyAllows := func(entries []WildcardEntry, name message.Destination) bool {
 		return len(entries) == 0 ||
 			slices.ContainsFunc(entries, func(e WildcardEntry) bool { return e.allows(p, use, name) })
