@@ -91,4 +91,4 @@ started=("${started[1]}")
 count=$("$hopwire" browse --brokerUrl "$url" --count "$queue")
 echo "$count"
 [[ $count == *": $messages messages" ]] || fail "the queue should have $messages messages"
-echo "No message was lost or doubled."
+echo "No message was lost or duplicated."

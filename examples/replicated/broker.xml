@@ -21,7 +21,7 @@
           members="tcp://127.0.0.1:61621,tcp://127.0.0.1:61622,tcp://127.0.0.1:61623"/>
     </persistenceAdapter>
     <transportConnectors>
-      <!-- With this option, clients and bridges leave a silent master after about 5 s. -->
+      <!-- With this option, clients and bridges leave an unresponsive master after about 5 s. -->
       <transportConnector name="openwire"
           uri="tcp://127.0.0.1:6161${member:1}?wireFormat.offeredInactivityDuration=2000"/>
     </transportConnectors>

@@ -98,7 +98,7 @@ func (o *orphans) Reason(p *network.NetworkDurable) string {
 		case !s.Includes(p.Topic):
 			return connector + " no longer includes its topic"
 		case !s.MayAdopt(p, s.Peer().Name):
-			return "the user of " + connector + " needs the right to read all that it keeps"
+			return "the user of " + connector + " needs permission to read all that it keeps"
 		}
 		return ""
 	}

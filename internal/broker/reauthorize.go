@@ -20,7 +20,7 @@ func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 	}
 	for _, c := range slices.Clone(b.conns.All()) {
 		if lost := c.Permissions.Refresh(); narrowed && (lost || c.IsBridge) {
-			c.CloseFor(message.AccessDenied, "rights to read were withdrawn")
+			c.CloseFor(message.AccessDenied, "read permissions were withdrawn")
 		}
 	}
 }

@@ -75,8 +75,8 @@ func TestALimitOfZeroAllowsNoTransaction(t *testing.T) {
 func TestScopeByUserHidesABranchFromOthersAlsoAfterARestart(t *testing.T) {
 	_, perms := withRules("ann all q", "bob all q")
 	for name, security := range map[string]func(*Options){
-		"logins alone": func(o *Options) { o.Authenticator = acceptAll{} },
-		"equal rights": perms,
+		"logins alone":      func(o *Options) { o.Authenticator = acceptAll{} },
+		"equal permissions": perms,
 	} {
 		t.Run(name, func(t *testing.T) {
 			scoped := func(o *Options) {

@@ -117,7 +117,7 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 		}
 		if cluster.IsShared(path) {
 			return nil, command.UsageError(arg + " needs a host's own files; check it with hopwire deploy" +
-				" --dry-run, or run hopwire init --update and check the copies in the hosts' folders")
+				" --dry-run, or run hopwire init --update and check the copies in the hosts' directories")
 		}
 		if seen[path] {
 			continue

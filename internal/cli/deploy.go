@@ -69,8 +69,8 @@ func (c *deployCommand) run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	if existing.IsTrial() {
-		return command.UsageError("brokers on loopback addresses run from their folders; use hopwire" +
-			" init --update " + shellQuote(c.Dir))
+		return command.UsageError("brokers on loopback addresses run from their directories; use" +
+			" hopwire init --update " + shellQuote(c.Dir))
 	}
 	o.Hosts, err = c.selected(existing)
 	if err != nil {
@@ -133,7 +133,7 @@ func (c *deployCommand) rebuild(ctx context.Context, s *command.Streams, o deplo
 		return command.FileError{Err: err}
 	}
 	if c.Dir == "" || len(entries) > 0 {
-		return command.UsageError("--from needs a new or empty directory; to complete a folder that" +
+		return command.UsageError("--from needs a new or empty directory; to complete one that" +
 			" exists, use --fetch")
 	}
 	o.Hosts, err = cluster.HostNames(c.From)

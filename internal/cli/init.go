@@ -29,7 +29,7 @@ type initCommand struct {
 	Add        nameList `xor:"task" placeholder:"HOST,..." help:"Add hosts to the cluster."`
 	Remove     nameList `xor:"task" placeholder:"HOST,..." help:"Remove hosts from the cluster."`
 	Renew      bool     `xor:"task" help:"Renew the certificates of the cluster in DIR."`
-	Update     bool     `xor:"task" help:"Copy the files of DIR/shared into the hosts' folders."`
+	Update     bool     `xor:"task" help:"Copy the files of DIR/shared into the hosts' directories."`
 
 	Link         *string `xor:"task" placeholder:"HUB" help:"@initLink"`
 	NewAuthority bool    `xor:"task" help:"Replace the certificate authority, if its key is lost."`

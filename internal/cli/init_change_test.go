@@ -89,7 +89,7 @@ func TestUpdateNeverOverwritesAnEditedCopy(t *testing.T) {
 	}
 	must.OK(t, os.Remove(dir+"/b/conf/activemq.xml"))
 	expect(t, exitDone, `created .*b/conf/activemq.xml`, "init", "--update", dir)
-	expect(t, exitDone, `\AThe hosts' folders have`, "init", "--update", dir)
+	expect(t, exitDone, `\AThe hosts' directories have`, "init", "--update", dir)
 }
 
 func TestAFolderWithoutSharedFilesGetsThemOnceItsHostsAgree(t *testing.T) {

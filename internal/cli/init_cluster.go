@@ -27,12 +27,12 @@ func (c *initCommand) createCluster(out io.Writer) error {
 	for _, host := range created.Hosts {
 		printHostFolder(out, created, host)
 	}
-	terminal.Fprintf(out, "created %s: edit users, rights and limits here\n",
+	terminal.Fprintf(out, "created %s: edit users, permissions and limits here\n",
 		filepath.Join(c.Dir, cluster.SharedFolder))
 	applications := filepath.Join(c.Dir, "applications")
 	terminal.Fprintf(out, "created %s: give it to your applications; see its README.md\n",
 		applications)
-	terminal.Fprintf(out, "created %s: keep it private, because it has the authority's key\n",
+	terminal.Fprintf(out, "created %s: keep it private, because it has the CA's key\n",
 		filepath.Join(c.Dir, "admin"))
 	if list := filepath.Join(c.Dir, ".gitignore"); !slices.Contains(result.Created, list) {
 		terminal.Fprintf(out, "warning: %s exists, and was left as it is; before you commit, make it"+
@@ -74,7 +74,7 @@ func printHowToStart(out io.Writer, c *cluster.Cluster) {
 		}
 	}
 	printHowToDeploy(out, c)
-	terminal.Fprintln(out, "To run a new host without the package, in its folder:")
+	terminal.Fprintln(out, "To run a new host without the package, in its directory:")
 	terminal.Fprintln(out, "  hopwire start conf/activemq.xml")
 }
 
@@ -276,7 +276,7 @@ func (c *initCommand) updateFolders(out io.Writer) error {
 	}
 	printCreated(out, result)
 	printReplaced(out, result)
-	terminal.Fprintln(out, "The hosts' folders have the files of",
+	terminal.Fprintln(out, "The hosts' directories have the files of",
 		filepath.Join(c.Dir, cluster.SharedFolder))
 	return nil
 }

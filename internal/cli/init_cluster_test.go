@@ -113,7 +113,7 @@ func TestARefusedInitChangesNothing(t *testing.T) {
 		"--add c,A":                             `a is already one of the hosts`,
 		"--add c,d,e,f,g,h,i,j,k,l,m,n,o,p":     `16 hosts; it can have 1 to 15`,
 		"--add localhost":                       `only one is on loopback`,
-		"--add admin":                           `another folder`,
+		"--add admin":                           `another directory`,
 		"--add ../x":                            `not a host name`,
 		"--add c:61617":                         `without scheme or port`,
 		"--add 10.0.0.256":                      `not a host name`,

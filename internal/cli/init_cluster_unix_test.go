@@ -15,7 +15,7 @@ func TestEnvShFindsItsFolderOrSaysSo(t *testing.T) {
 	dir := newCluster(t, "--hosts", "a")
 	for script, want := range map[string]string{
 		"cd applications; . ./env.sh":                   "/applications/ca.pem",
-		`f() { eval "$(cat applications/env.sh)"; }; f`: "cd to the folder", // no path, as in dash
+		`f() { eval "$(cat applications/env.sh)"; }; f`: "cd to the directory", // no path, as in dash
 	} {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", script+`; echo "$HOPWIRE_BROKER_CA"`)
 		cmd.Dir = dir

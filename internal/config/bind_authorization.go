@@ -115,7 +115,7 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 			fix = b.suggest(g.text, have, fix)
 		}
 		b.Risk(g.pos, "no user of <simpleAuthenticationPlugin> is in group %s", g.text).
-			So("nobody gets the group's rights").Fix("%s", fix)
+			So("nobody gets the group's permissions").Fix("%s", fix)
 	}
 }
 

@@ -186,8 +186,8 @@ func (b *builder) foreignBean(to *bean, p *schema.Property, at Pos, class, what 
 		intercepts && schema.DecidesAccess(class):
 		b.Notice(at, Restricting, Unserved, "%s restricts access and is not supported", what).
 			So("its restrictions would not be enforced").
-			Fix("use <simpleAuthenticationPlugin> and <authorizationPlugin> with users and rights in the " +
-				"file" + orLoginService)
+			Fix("use <simpleAuthenticationPlugin> and <authorizationPlugin> with users and permissions in " +
+				"the file" + orLoginService)
 	case intercepts:
 		b.Notice(at, UnknownPlugin, Unserved, "%s is not supported", what).
 			So("Hopwire cannot run Java code, and cannot tell whether it protects the broker").

@@ -84,7 +84,7 @@ var statusKeys = map[string]map[string]string{
 		"certificates": "Those of the key stores, the revocation lists, and trusted ones" +
 			" that expire.",
 		"connectorErrors": "A line for each transport connector whose port could not be opened.",
-		"loginErrors":     "A line for each login module that lets nobody in, or unread rights in LDAP.",
+		"loginErrors":     "One line per login module that lets nobody in, or unread LDAP permissions.",
 		"warnings": "A line for each of those that is 'expiring', and for each file that could not be" +
 			" reloaded.",
 		"deployment": "What 'hopwire deploy' has last installed on the broker's host.",

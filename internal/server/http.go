@@ -184,7 +184,7 @@ func (b *Broker) notReady() string {
 		}
 		return "waiting for the database"
 	case b.identities.ldap != nil && !b.identities.ldap.Known():
-		return "waiting for the rights in LDAP"
+		return "waiting for the permissions in LDAP"
 	case len(b.listeners) == 0 && len(b.unopened) > 0:
 		return "no transport connector is open"
 	case b.diskWatch.State() != diskwatch.Serving:

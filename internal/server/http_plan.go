@@ -100,7 +100,7 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 		for _, file := range []string{s.File(), plan.Users, o.KeyStore, o.KeyFile, o.Peers} {
 			if isIn(files.Dir, file) {
 				return nil, nil, fmt.Errorf("%w: --http-fileserver %s: an upload could replace %s;"+
-					" name a folder of its own", ErrRefused, files.Dir, filepath.Base(file))
+					" name a directory of its own", ErrRefused, files.Dir, filepath.Base(file))
 			}
 		}
 	}

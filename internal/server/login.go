@@ -185,10 +185,10 @@ func (b *Broker) reloadPermissions(now *config.Broker) error {
 func (b *Broker) replacePermissions(perms *security.Map, narrowed bool, by string) {
 	b.identities.perms = perms
 	b.core.ReplaceAuthorizer(perms, narrowed)
-	b.events.Broker(event.Event{Kind: event.AdminAction, By: by, Text: "rights changed"})
+	b.events.Broker(event.Event{Kind: event.AdminAction, By: by, Text: "permissions changed"})
 	if narrowed {
 		for _, c := range b.connectors {
-			c.Restart("rights to read were withdrawn")
+			c.Restart("read permissions were withdrawn")
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestTheExampleShowsATakeover(t *testing.T) {
 		cmd.Env = append(cmd.Env, fmt.Sprint(name, "=", broker.FreePort(t)))
 	}
 	out, err := cmd.CombinedOutput()
-	if err != nil || !strings.HasSuffix(string(out), "No message was lost or doubled.\n") {
+	if err != nil || !strings.HasSuffix(string(out), "No message was lost or duplicated.\n") {
 		t.Errorf("%v:\n%s", err, out)
 	}
 }

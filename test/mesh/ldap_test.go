@@ -71,11 +71,11 @@ func TestNobodyGetsInAndNothingIsLostUntilThePermissionsAreKnown(t *testing.T) {
 	a.start().logs("its own broker cannot check its login")
 	c = mqttraw.Dial(t, mqtt)
 	c.Send(c.Connect(device))
-	a.logs("the login is held: the broker has not read its rights from LDAP yet")
+	a.logs("the login is held: the broker has not read its permissions from LDAP yet")
 
 	directory.Start()
 	take(1)
-	wait.For(t, wait.Timeout, "rights", func() (string, bool) {
+	wait.For(t, wait.Timeout, "permissions", func() (string, bool) {
 		lines := a.status().LoginErrors
 		return fmt.Sprint(lines), len(lines) == 0
 	})

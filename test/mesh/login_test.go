@@ -95,7 +95,7 @@ func TestChangedPermissionsApplyToConnectedClients(t *testing.T) {
 	if amy.trySend() == nil {
 		t.Fatal("amy may send")
 	}
-	a.reloading(users + permissionsTo("amy", "amy")).logs("rights changed")
+	a.reloading(users + permissionsTo("amy", "amy")).logs("permissions changed")
 	bob.isDisconnected()
 	err = p.Send(bound(t), client.NewText("x"))
 	if !strings.Contains(fmt.Sprint(err), "not authorized") {

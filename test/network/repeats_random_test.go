@@ -81,9 +81,9 @@ func (r *outboxRun) holds(t *testing.T) (result string, ok bool) {
 	if err != nil {
 		t.Fatalf("%v, in this script:\n%s", err, strings.Join(r.lines, "\n"))
 	}
-	want := fmt.Sprint(outboxRows, " confirmed, 0 missing, 0 doubled without a mark, ")
+	want := fmt.Sprint(outboxRows, " confirmed, 0 missing, 0 duplicated without the flag, ")
 	if r.isExact {
-		want += "0 with one"
+		want += "0 with it"
 	}
 	return result, strings.HasPrefix(result, want)
 }

@@ -26,7 +26,7 @@ export interface Condition {
 const conditions = {
   down: { word: "down", text: "Bridge down", tone: "bad" },
   blocked: { word: "blocked", text: "Bridge blocked", tone: "warn" },
-  silent: { word: "silent", text: "No answer", tone: "warn" },
+  silent: { word: "unresponsive", text: "No answer", tone: "warn" },
   unhealthy: { word: "unhealthy", text: "Not healthy", tone: "warn" },
   flagged: { word: "flagged", text: "Needs attention", tone: "warn" },
   stuck: { word: "stuck", text: "Stuck messages", tone: "warn" },

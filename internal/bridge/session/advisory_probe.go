@@ -51,7 +51,7 @@ func (s *Session) failProbe() {
 	loop.Stop(&s.probe.timer)
 	s.closeProbe()
 	s.degrade("the peer sends no advisories: advisorySupport may be off there, or this bridge" +
-		" may lack the right to read them")
+		" may lack permission to read them")
 }
 
 func (s *Session) probes() bool {

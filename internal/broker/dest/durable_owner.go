@@ -185,8 +185,8 @@ func (s *Durable) CheckResume(r *access.Permissions) error {
 			return s.deny(r, "resume", s.whyNotReadable())
 		}
 	case !r.HasAll(access.Read, s.kept()) || !r.HasAll(access.Admin, s.kept()):
-		return s.deny(r, "resume", "it is a bridge's, so a client needs the rights read and admin on"+
-			" all that it keeps")
+		return s.deny(r, "resume", "it is a bridge's, so a client needs the read and admin permissions"+
+			" on all that it keeps")
 	}
 	return nil
 }
@@ -217,7 +217,7 @@ func (s *Durable) whyNotReadable() string {
 	if s.hasOwner() && s.owner.User != "" {
 		of = " for user " + s.owner.User
 	}
-	return "it keeps topics" + of + " that this user may not read; grant the right to read them, or" +
+	return "it keeps topics" + of + " that this user may not read; grant permission to read them, or" +
 		" delete it with hopwire remove-durable"
 }
 

@@ -110,7 +110,7 @@ func (s *Set) checkPermissions(tx *Tx) error {
 	}
 	first := slices.Concat(w.Sends, w.Acks)[0] // without any, the work would allow everybody
 	return s.conn.Permissions.DenyStored("use transaction "+tx.id.String(), first,
-		"it is the work of user "+strings.Join(w.Users, ", ")+"; another needs its rights, or admin")
+		"it is the work of user "+strings.Join(w.Users, ", ")+"; another needs its permissions, or admin")
 }
 
 func workKey(id store.DestID) string { return workPrefix + strconv.FormatUint(uint64(id), 10) }

@@ -73,7 +73,7 @@ func openAuthority(dir string, now time.Time) (*authority, error) {
 		return nil, err
 	}
 	if !certificate.IsCA || now.After(certificate.NotAfter) {
-		return nil, inputErrorf("%s has expired, or is not an authority's certificate; restore it, or"+
+		return nil, inputErrorf("%s has expired, or is not a CA's certificate; restore it, or"+
 			" write a new cluster's files", filepath.Join(dir, CAFile))
 	}
 	return &authority{certificate, pair.PrivateKey}, nil

@@ -245,7 +245,7 @@ func (c *Cluster) addHosts(names []string) error {
 		case slices.Contains(c.Hosts, host):
 			return inputErrorf("%s is already one of the hosts; name each host once", host)
 		case host == adminFolder || host == applicationsFolder:
-			return inputErrorf("%s is the name of another folder; give that host with its domain", host)
+			return inputErrorf("%s is the name of another directory; give that host with its domain", host)
 		case len(c.Hosts) > 0 && isLoopback(host) != isLoopback(c.Hosts[0]):
 			return inputErrorf("%s and %s cannot reach each other, because only one is on loopback;"+
 				" give the names that other machines use", c.Hosts[0], host)

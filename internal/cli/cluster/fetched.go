@@ -101,7 +101,7 @@ func (c *Cluster) CompleteHosts(hosts []string, now time.Time) (Result, error) {
 		}
 		ca, err := openAuthority(c.Dir, now)
 		if err != nil {
-			return Result{}, inputErrorf("neither %s nor its folder has a host.pem, and %v", host, err)
+			return Result{}, inputErrorf("neither %s nor its directory has a host.pem, and %v", host, err)
 		}
 		key, err := ca.issue(host, c.Aliases, now)
 		if err != nil {

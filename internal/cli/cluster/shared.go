@@ -95,7 +95,7 @@ func (c *Cluster) copiesOf(common []file) (copies []file, err error) {
 	for _, f := range common {
 		source := filepath.Join(c.Dir, SharedFolder, f.path)
 		if IsHostsOwn(f.path) {
-			return nil, inputErrorf("%s cannot be shared; move it to its host's folder", source)
+			return nil, inputErrorf("%s cannot be shared; move it to its host's directory", source)
 		}
 		for _, host := range c.Hosts {
 			path := confPath(host, f.path)
@@ -130,7 +130,7 @@ func (c *Cluster) agreedFiles() (common []file, err error) {
 				return nil, err
 			}
 			if !bytes.Equal(first.data, other.data) {
-				return nil, inputErrorf("%s and %s differ; copy the right one to all hosts' folders, or if"+
+				return nil, inputErrorf("%s and %s differ; copy the right one to all hosts' directories, or if"+
 					" they are meant to differ, create %s with only the files that are the same",
 					filepath.Join(c.Dir, first.path), filepath.Join(c.Dir, other.path),
 					filepath.Join(c.Dir, SharedFolder))

@@ -160,7 +160,7 @@ var flagHelp = map[string]string{
 	"logFile": "Also write the log to this file, such as data/activemq.log, and rotate it.",
 	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other" +
 		" machines.",
-	"startHTTPFiles":     "Serve /fileserver for blob messages, and keep their bodies in this folder.",
+	"startHTTPFiles":     "Serve /fileserver for blob messages, with their bodies in this directory.",
 	"startHTTPFileLimit": "The largest file that /fileserver accepts. The default is 1gb.",
 	"startHTTPKeys": "Serve HTTPS with this certificate and key: JKS, PKCS#12 or PEM. Its password" +
 		" is read from $HOPWIRE_HTTP_KEY_STORE_PASSWORD.",
@@ -306,7 +306,7 @@ code, because a restart would not fix them. With --strict, it exits with 1 for a
 broker that has had a link with it; hopwire peers lists those. All brokers then stop waiting for it,
 also those that are down at the moment. A peer that is linked is refused.
 
-It deletes no message. Messages in doubt return to their queues marked as redelivered, and come
+It deletes no message. Messages in doubt return to their queues with the redelivered flag, and come
 twice if the peer had delivered them. Messages for its durable subscribers are kept. A retired
 broker that links again is a peer again.`,
 	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
@@ -324,9 +324,9 @@ its data in DIR/data. Existing files are never overwritten.
 With --replicated it writes DIR/conf/member-1.xml to member-3.xml instead. They share a random
 token, so only their owner can read them.
 
-With --hosts it writes a cluster for production: a folder for each host, one with their shared
-files, one for applications, and one to keep private. The brokers have TLS, logins, rights and a
-console. docs/start/production.md is the guide.
+With --hosts it writes a cluster for production: a directory for each host, one with their shared
+files, one for applications, and one to keep private. The brokers have TLS, logins, permissions and
+a console. docs/start/production.md is the guide.
 
     hopwire init --replicated --hosts mq1,mq2,mq3 prod   messages survive the loss of a host
     hopwire init --mesh --hosts mq1,mq2,mq3 prod         each host carries a part of the load
@@ -339,10 +339,10 @@ console. docs/start/production.md is the guide.
 
 hopwire deploy installs the result. A file that is updated or removed is first saved below
 DIR/admin/replaced.`,
-	"deploy": `Copies DIR/shared into the hosts' folders, checks them, shows what differs on each host,
-and installs that in /etc/hopwire. It starts stopped brokers. Where a change needs a restart, it
-takes one host at a time, and waits until that host has joined and serves all its ports. A host that
-fails gets its previous files back, and the command stops. It does not restart a voter that its
+	"deploy": `Copies DIR/shared into the hosts' directories, checks them, shows what differs on each
+host, and installs that in /etc/hopwire. It starts stopped brokers. Where a change needs a restart,
+it takes one host at a time, and waits until that host has joined and serves all its ports. A host
+that fails gets its previous files back, and the command stops. It does not restart a voter that its
 group needs for a majority, and never changes the group's members.
 
 Each deployment has a number, and the hosts keep the last ten. If the hosts have a change that DIR
@@ -454,8 +454,8 @@ SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
     hopwire start
     hopwire start conf/activemq.xml
     hopwire start 'broker:(tcp://127.0.0.1:61616)?persistent=false'`,
-	"tail": `Prints the destination, headers and body of each new message until Ctrl-C. It needs the
-right to read, and under a wildcard shows only the destinations that the user may read. It is no
+	"tail": `Prints the destination, headers and body of each new message until Ctrl-C. It needs read
+permission, and under a wildcard shows only the destinations that the user may read. It is no
 consumer, so it never slows or changes delivery. If it falls 8 MiB behind, it skips messages and
 says how many on standard error. Examples:
 
@@ -471,8 +471,8 @@ Exit codes: 0 ended by Ctrl-C, or at --count if that is given; 1 refused, or int
 --count; 2 invalid command line; 3 the broker is unreachable.`,
 	"verify": `Runs typical applications against Hopwire or ActiveMQ brokers, while you restart, kill
 or cut whatever you like. Each connection picks one of the addresses at random, and fails over. At
-the end, or after Ctrl-C, it reports what was lost, stuck, doubled or out of order, and deletes its
-destinations. It causes no fault itself.
+the end, or after Ctrl-C, it reports what was lost, stuck, duplicated or out of order, and deletes
+its destinations. It causes no fault itself.
 
 Exit codes: 0 no promise was broken, 1 a promise was broken or no application can run, 2 invalid
 command line, 3 no broker answers, or not all messages are accounted for because one is away.`,

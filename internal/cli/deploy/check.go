@@ -68,7 +68,7 @@ func (d *deployment) check() (isPartial bool, err error) {
 		err := cluster.VerifyHost(h.name, h.wanted[cluster.HostKeyFile], h.wanted[cluster.TrustFile])
 		if err != nil {
 			return false, command.UsageError(fmt.Sprintf("the host.pem of %s would be refused: %v; it"+
-				" needs a current certificate with that name, for servers and clients, from an authority in"+
+				" needs a current certificate with that name, for servers and clients, from a CA in"+
 				" ca.pem", h.name, err))
 		}
 	}

@@ -225,7 +225,7 @@ func (d *deployment) printFetched(in *incoming, result cluster.Result, isLost bo
 		terminal.Fprintln(d.out, "The earlier files are in", result.Saved)
 	}
 	if isLost && !d.cluster.HasAuthorityKey() {
-		terminal.Fprintf(d.out, "No host has the authority's key. Before you renew a certificate or add"+
+		terminal.Fprintf(d.out, "No host has the CA's key. Before you renew a certificate or add"+
 			" a host, restore %s from a backup, or run hopwire init --new-authority %s\n",
 			filepath.Join(d.cluster.Dir, "admin", "ca.key"), d.Dir)
 	}
@@ -246,8 +246,8 @@ func (d *deployment) printFetched(in *incoming, result cluster.Result, isLost bo
 type conflictError string
 
 func (e conflictError) Error() string {
-	return "the hosts and the folder disagree in " + string(e) + "; between the lines with <<<<<<<" +
-		" and >>>>>>>, keep only what is right, and then deploy"
+	return "the hosts and the directory disagree in " + string(e) + "; between the lines with" +
+		" <<<<<<< and >>>>>>>, keep only what is right, and then deploy"
 }
 
 // completeFolders gives each host's folder the host's own files, if they are missing there. They

@@ -15,7 +15,7 @@ const maxComparisons = 16 << 20
 
 // The lines around a conflict, as git writes them.
 const (
-	conflictStart  = "<<<<<<< this folder\n"
+	conflictStart  = "<<<<<<< this directory\n"
 	conflictMiddle = "=======\n"
 	conflictEnd    = ">>>>>>> the hosts\n"
 )

@@ -43,7 +43,7 @@ func (h *host) plan(file string, o Options) (err error) {
 		return nil
 	}
 	if h.isForeign() {
-		return h.mustStop("trusts no authority of this ca.pem, so it may belong to another cluster")
+		return h.mustStop("trusts no CA of this ca.pem, so it may belong to another cluster")
 	}
 	for _, name := range slices.Concat(h.changed, h.removed) {
 		isStale := !followed[name] && h.has[name] != "" // no broker has read a new file

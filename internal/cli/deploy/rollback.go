@@ -65,7 +65,7 @@ func (d *deployment) planRollback(ctx context.Context, number int64) error {
 	for _, h := range d.hosts {
 		if err == nil && h.whyRollbackLoses() != "" {
 			err = fmt.Errorf("no host was changed, because deployment %d would lose messages on %s: %s;"+
-				" edit the folder instead", target.Number, h.name, h.whyRollbackLoses())
+				" edit the directory instead", target.Number, h.name, h.whyRollbackLoses())
 		}
 	}
 	switch {
@@ -135,7 +135,7 @@ func (d *deployment) rollbackTarget(last *record, number int64) (target *record,
 	then := slices.Sorted(slices.Values(target.hosts()))
 	if then != nil && !slices.Equal(then, slices.Sorted(slices.Values(d.cluster.Hosts))) {
 		return nil, fmt.Errorf("no host was changed, because deployment %d had the hosts %s, and a"+
-			" rollback adds and removes no host; edit the folder instead, with hopwire init --add or"+
+			" rollback adds and removes no host; edit the directory instead, with hopwire init --add or"+
 			" --remove", target.Number, strings.Join(then, ", "))
 	}
 	return target, nil

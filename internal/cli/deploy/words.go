@@ -57,7 +57,7 @@ func (h *host) changesInWords(connections map[string]int) (all []string) {
 			said = listChanges("the console's user", properties.Decode(string(old)),
 				properties.Decode(string(now)))
 		case name == cluster.TrustFile:
-			said = listChanges("the trusted authority", setOf(cluster.Authorities(old)),
+			said = listChanges("the trusted CA", setOf(cluster.Authorities(old)),
 				setOf(cluster.Authorities(now)))
 		case h.has[name] == "":
 			said = []string{"adds the file " + name}

@@ -32,11 +32,12 @@ var (
 		Fix: "Check that all links were up at the end, and lead both ways. ActiveMQ also needs" +
 			` replayWhenNoConsumers="true" and a networkTTL that allows the way back.`}
 	unmarkedRepeat = &Cause{Code: "UNMARKED_REPEAT", Promise: "no duplicates",
-		Text: "A message arrived again without the redelivered mark.",
-		Fix: `Set persistJMSRedelivered="true", without which ActiveMQ forgets the mark in a restart.` +
+		Text: "A message arrived again without the redelivered flag.",
+		Fix: `Set persistJMSRedelivered="true", without which ActiveMQ forgets the flag in a restart.` +
 			` Between ActiveMQ brokers, set auditNetworkProducers="true". ` + outlastOutages}
 	repeatDelivered = &Cause{Code: "REPEAT_DELIVERED", Promise: "no duplicates",
-		Text: "A message with an id arrived again, without the mark or after its consumer's commit.",
+		Text: "A message with an id arrived again, without the redelivered flag or after its" +
+			" consumer's commit.",
 		Fix: "Give all brokers and slaves a duplicateWindow that is longer than an outage, and check" +
 			" that none has lost its disk."}
 	ackIgnored = &Cause{Code: "ACK_IGNORED", Promise: "no duplicates",
@@ -75,7 +76,7 @@ var (
 var (
 	redelivered = &Cause{Code: "REDELIVERED",
 		Text: "A broker or a connection failed before the message's acknowledgement was stored.",
-		Fix:  "Check for a repeat when a message is marked as redelivered."}
+		Fix:  "Check for a repeat when a message has the redelivered flag."}
 	resentAfterCrash = &Cause{Code: "RESENT",
 		Text: "A consumer got the message before it was on disk, and its producer sent it again after" +
 			" a failover.",

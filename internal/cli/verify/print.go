@@ -20,10 +20,10 @@ const examples = 3
 var kindNames = map[ledger.Kind]string{
 	ledger.Lost:            "lost",
 	ledger.Stuck:           "stuck",
-	ledger.DoubledMarked:   "doubled with the mark",
-	ledger.DoubledUnmarked: "doubled without the mark",
+	ledger.DoubledMarked:   "duplicated with the redelivered flag",
+	ledger.DoubledUnmarked: "duplicated without the redelivered flag",
 	ledger.OutOfOrder:      "out of order",
-	ledger.Torn:            "torn",
+	ledger.Torn:            "partly committed",
 	ledger.MissingReply:    "without a reply",
 	ledger.Unexpected:      "unexpected",
 }
@@ -33,11 +33,11 @@ func (r *Report) Print(out io.Writer, all bool) {
 	for _, f := range r.Findings {
 		f.print(out, all)
 	}
-	const line = "%-13v %9v %5v %5v %7v %8v %6v %4v %7v %7v\n"
-	terminal.Fprintf(out, "\n"+line, "", "", "", "", "doubled", "doubled", "out of", "", "missing",
-		"longest")
-	terminal.Fprintf(out, line, "application", "confirmed", "lost", "stuck", "marked", "unmarked",
-		"order", "torn", "replies", "wait")
+	const line = "%-13v %9v %5v %5v %10v %10v %6v %9v %7v %7v\n"
+	terminal.Fprintf(out, "\n"+line, "", "", "", "", "duplicated", "duplicated", "out of", "partly",
+		"missing", "longest")
+	terminal.Fprintf(out, line, "application", "confirmed", "lost", "stuck", "with flag", "no flag",
+		"order", "committed", "replies", "wait")
 	for _, row := range append(slices.Clone(r.Applications), Row{Name: "total", Counts: r.Total}) {
 		if row.Skipped != "" {
 			terminal.Fprintf(out, "%-13s skipped: %s\n", row.Name, row.Skipped)

@@ -132,7 +132,7 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"does not use it").own(),
 	attr("stopGracePeriod", Millis, "0", Supported, "how long a clean stop waits for clients to "+
 		"acknowledge the messages that they have received, and to end their transactions. 0 means 2 s, "+
-		"and 0.5 s for a client that is silent").own().within(0, 3_600_000),
+		"and 0.5 s for a client that does not respond").own().within(0, 3_600_000),
 	attr("followDurable", Bool, "false", Supported,
 		"a durable subscription follows its subscriber to a neighbouring broker").own(),
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+

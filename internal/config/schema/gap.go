@@ -53,7 +53,7 @@ var (
 	noMessageRules = unserved("every client gets every message that it may consume",
 		"restrict access by destination with <authorizationPlugin>")
 	noExternalPermissions = unserved("every user could read, write and create every destination",
-		"list the rights in <authorizationMap>")
+		"list the permissions in <authorizationMap>")
 	alwaysSynced = differs("a persistent send is confirmed only after a sync, which takes longer",
 		"for the old rate, send asynchronously or in transactions")
 	noPacketMark = differs("packets are not marked for a class of service",

@@ -18,13 +18,13 @@ const (
 )
 
 var cachedLDAPMap = &Element{Name: "cachedLDAPAuthorizationMap",
-	Doc: "rights from LDAP, for names and patterns of destinations",
+	Doc: "permissions from LDAP, for names and patterns of destinations",
 	Attributes: slices.Concat(ldapConnection("ldap://localhost:1024"), []Attribute{
 		attr("queueSearchBase", Text, "ou=Queue"+cachedBase, Supported,
 			"has a child for each name or pattern of queues, with $ in place of >"),
 		attr("topicSearchBase", Text, "ou=Topic"+cachedBase, Supported, "the same for topics"),
 		attr("tempSearchBase", Text, "ou=Temp"+cachedBase, Supported, "has the permission entries of "+
-			"temporary destinations. Without any, everyone has all rights to them"),
+			"temporary destinations. Without any, everyone has all permissions on them"),
 		attr("readPermissionGroupSearchFilter", Text, "(cn=Read)", Supported,
 			"finds the permission entries for consuming and browsing"),
 		attr("writePermissionGroupSearchFilter", Text, "(cn=Write)", Supported, "the same for sending"),
@@ -42,11 +42,11 @@ var cachedLDAPMap = &Element{Name: "cachedLDAPAuthorizationMap",
 			"as on authorizationEntry"),
 		attr("refreshInterval", Int, "-1", Supported,
 			"milliseconds between two loads, at least 1000. -1 means 30000"),
-		attr("refreshDisabled", Bool, "false", Supported, "keeps the first rights until a restart"),
+		attr("refreshDisabled", Bool, "false", Supported, "keeps the first permissions until a restart"),
 	})}
 
 var plainLDAPMap = &Element{Name: "lDAPAuthorizationMap",
-	Doc: "rights from LDAP, with an entry for each destination. They are read every 30 seconds",
+	Doc: "permissions from LDAP, with an entry for each destination. They are read every 30 seconds",
 	Attributes: slices.Concat(ldapConnection("ldap://localhost:10389"), []Attribute{
 		attr("initialContextFactory", Text, "", NoEffect, "Hopwire has its own LDAP client"),
 		missing("context", Object, "", refusal("set connectionURL")).with(Refused),
@@ -59,7 +59,7 @@ var plainLDAPMap = &Element{Name: "lDAPAuthorizationMap",
 			"finds permission entries at any depth below a queue"),
 		attr("topicSearchSubtreeBool", Bool, "true", Supported, "the same for a topic"),
 		attr("useAdvisorySearchBase", Bool, "true", Supported,
-			"all advisory topics have the rights of advisorySearchBase"),
+			"all advisory topics have the permissions of advisorySearchBase"),
 		attr("advisorySearchBase", Text, "uid=ActiveMQ.Advisory,ou=topics"+plainBase, Supported,
 			"has the permission entries of advisory topics"),
 		attr("tempSearchBase", Text, "uid=ActiveMQ.Temp,ou=topics"+plainBase, Supported,

@@ -49,20 +49,21 @@ var pluginElements = []*Element{
 	}},
 	{Name: "authorizationPlugin", Doc: "decides who may read, write and create destinations",
 		Properties: []Property{
-			one("map", Supported, "the rights", "authorizationMap", "simpleAuthorizationMap",
+			one("map", Supported, "the permissions", "authorizationMap", "simpleAuthorizationMap",
 				"lDAPAuthorizationMap", "cachedLDAPAuthorizationMap"),
 		}},
-	{Name: "authorizationMap", Doc: "rights that the file lists", Attributes: []Attribute{
+	{Name: "authorizationMap", Doc: "permissions that the file lists", Attributes: []Attribute{
 		attr("groupClass", Text, "", NoEffect, "each entry has its own groupClass"),
 	}, Properties: []Property{
 		many("authorizationEntries", Supported,
-			"the rights of all entries that match a destination add up", "authorizationEntry"),
+			"the permissions of all entries that match a destination add up", "authorizationEntry"),
 		many("entries", Supported, "another name for authorizationEntries", "authorizationEntry"),
-		one("defaultEntry", Supported, "additional rights to every destination", "authorizationEntry"),
-		one("tempDestinationAuthorizationEntry", Supported, "rights to temporary destinations. Without "+
-			"it, everyone has all rights to them", "tempDestinationAuthorizationEntry"),
+		one("defaultEntry", Supported, "additional permissions on every destination",
+			"authorizationEntry"),
+		one("tempDestinationAuthorizationEntry", Supported, "permissions on temporary destinations. "+
+			"Without it, everyone has all permissions on them", "tempDestinationAuthorizationEntry"),
 	}},
-	{Name: "authorizationEntry", Doc: "rights to some destinations",
+	{Name: "authorizationEntry", Doc: "permissions on some destinations",
 		Attributes: slices.Concat([]Attribute{
 			attr("queue", Text, "", Supported, "names or patterns of queues, separated by commas"),
 			attr("topic", Text, "", Supported, "names or patterns of topics, separated by commas"),
@@ -70,10 +71,10 @@ var pluginElements = []*Element{
 			attr("tempTopic", Text, "", NoEffect, tempPermissions),
 		}, permissionAttributes), Properties: []Property{one("destination", Supported,
 			"in place of queue or topic", "queue", "topic")}},
-	{Name: "tempDestinationAuthorizationEntry", Doc: "rights to all temporary destinations",
+	{Name: "tempDestinationAuthorizationEntry", Doc: "permissions on all temporary destinations",
 		Attributes: slices.Concat(permissionAttributes, tolerated(Text,
 			"queue topic tempQueue tempTopic destination"))},
-	missingElement("simpleAuthorizationMap", Restricts, "rights given as Java objects",
+	missingElement("simpleAuthorizationMap", Restricts, "permissions given as Java objects",
 		noExternalPermissions),
 	plainLDAPMap,
 	cachedLDAPMap,
@@ -112,7 +113,7 @@ var pluginElements = []*Element{
 		noPlugin),
 	{Name: "runtimeConfigurationPlugin",
 		Doc: "reloads policies, destinations, network connectors, virtual destinations, address " +
-			"lists, users, their limits and rights from the file",
+			"lists, users, their limits and permissions from the file",
 		Attributes: []Attribute{
 			attr("checkPeriod", Millis, "0", Supported,
 				"how often the file is read, at least 100. 0 means never"),

@@ -357,7 +357,7 @@ var policyAttributes = []Attribute{
 	attr("doOptimzeMessageStorage", Bool, "true", NoEffect, ""),
 	attr("optimizeMessageStoreInFlightLimit", Int, "10", NoEffect, ""),
 	attr("persistJMSRedelivered", Bool, "true", Supported, "after a restart, a message that a "+
-		"client may have received is marked as redelivered. ActiveMQ's default is false"),
+		"client may have received has the redelivered flag. ActiveMQ's default is false"),
 	attr("maxDestinations", Int, "-1", Supported, "how many destinations may match this entry "+
 		"before clients cannot create more. -1 means no limit").from(-1),
 	attr("useTopicSubscriptionInflightStats", Bool, "true", NoEffect, ""),

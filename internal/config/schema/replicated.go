@@ -19,8 +19,8 @@ var replicatedStore = &Element{Name: "replicatedStore",
 			"each other. Beyond loopback it is required, and has at least 16 characters"),
 		attr("weight", Int, "1", Supported, "a member with a higher weight is preferred as the next "+
 			"master. A running master is never replaced because of it").within(0, 1000).strict(),
-		attr("electionTimeout", Millis, "1000", Supported, "how long the master may be silent before "+
-			"the others elect a new one").within(1000, 60000).strict(),
+		attr("electionTimeout", Millis, "1000", Supported, "how long the master may be unresponsive "+
+			"before the others elect a new one").within(1000, 60000).strict(),
 		attr("relayClients", Bool, "false", Supported, "a slave opens its transport connectors too, "+
 			"and passes its clients on to the master. Set it on all members. It needs a securityToken"),
 	}}

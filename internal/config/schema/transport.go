@@ -135,7 +135,7 @@ func SchemeNamed(name string) *Scheme {
 // socketOptions are options of one connection: with the prefix "transport." on a listener, without
 // on the URI of a peer.
 var socketOptions = []Attribute{
-	attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
+	attr("soTimeout", Millis, "0", Supported, "closes a connection that is unresponsive this long").
 		intFrom(0),
 	attr("soWriteTimeout", Millis, "0", Supported,
 		"closes a connection that accepts no data for this long. 0 means five minutes").intFrom(0),
@@ -150,7 +150,7 @@ var socketOptions = []Attribute{
 	missing("diffServ", Text, "", noPacketMark).without("0"),
 	missing("typeOfService", Text, "", noPacketMark).without("0"),
 	missing("trace", Bool, "false", noTrace),
-	attr("useInactivityMonitor", Bool, "true", Supported, "closes silent connections"),
+	attr("useInactivityMonitor", Bool, "true", Supported, "closes unresponsive connections"),
 	attr("useKeepAlive", Bool, "true", Supported, "sends OpenWire keep-alives. Even with false, a"+
 		" link between Hopwire brokers answers incoming data with keep-alives"),
 	attr("closeAsync", Bool, "true", NoEffect, ""),
@@ -190,7 +190,7 @@ var (
 	amqpProducerCredit = attr("producerCredit", Int, "1000", Supported,
 		"AMQP: how many messages of a link may be unconfirmed")
 	amqpIdleTimeout = attr("idleTimeout", Int, "30000", Supported,
-		"AMQP: closes a connection that is silent for this many milliseconds; 0 is never")
+		"AMQP: closes a connection that is unresponsive for this many milliseconds; 0 is never")
 )
 
 var connectAttemptTimeout = attr("connectAttemptTimeout", Millis, "30000", Supported,
@@ -295,7 +295,8 @@ var wireFormatOptions = []Attribute{
 	missing("sizePrefixDisabled", Bool, "false",
 		harmless("frames always carry their size, which every client accepts")),
 	attr("maxInactivityDuration", Millis, "30000", Supported,
-		"closes a connection that is silent this long. 0 or less means never").intFrom(math.MinInt32),
+		"closes a connection that is unresponsive this long. 0 or less means never").
+		intFrom(math.MinInt32),
 	attr("maxInactivityDurationInitalDelay", Millis, "10000", Supported,
 		"the delay before the first check for inactivity").intFrom(0),
 	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
@@ -303,7 +304,7 @@ var wireFormatOptions = []Attribute{
 	attr("maxThrowableCauseDepth", Int, "32", NoEffect, "a fixed limit applies"),
 	attr("maxFrameSizeEnabled", Bool, "true", Supported, "if false, frames have no size limit"),
 	attr("offeredInactivityDuration", Millis, "", Supported, "a lower maxInactivityDuration for "+
-		"the other side alone, which then notices sooner that this broker has gone silent").
+		"the other side alone, which then notices sooner that this broker does not respond").
 		intFrom(1).own(),
 	attr("compress", Bool, "false", Supported,
 		"compresses both directions of a link between Hopwire brokers").own(),
@@ -335,7 +336,7 @@ var uriOptions = []*Element{
 			attr("proxyProtocolFrom", Text, "", Supported, "the addresses and ranges of load balancers, "+
 				"separated by commas. Their connections must begin with a header of the PROXY protocol"),
 			attr("backlog", Int, "5000", NoEffect, ""),
-			attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
+			attr("soTimeout", Millis, "0", Supported, "closes a connection that is unresponsive this long").
 				intFrom(0),
 			attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
 				"system's default. ActiveMQ's default is 65536").intFrom(0),
@@ -354,7 +355,7 @@ var uriOptions = []*Element{
 			attr("stackSize", Size, "0", NoEffect, ""),
 			attr("protocols", Text, "", NoEffect, "use auto.protocols"),
 			attr("protocolDetectionTimeOut", Millis, "0", Supported,
-				"auto: how long a new connection may be silent. 0 means connectionTimeout").intFrom(0),
+				"auto: how long a new connection may send nothing. 0 means connectionTimeout").intFrom(0),
 			attr("maxConnectionThreadPoolSize", Int, "2147483647", NoEffect, ""),
 			attr("http.*", Text, "", NoEffect, ""),
 			attr("jetty.*", Text, "", NoEffect, ""),

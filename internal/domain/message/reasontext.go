@@ -203,7 +203,7 @@ var capacityReasons = []ReasonText{
 		"wait 5 s, or longer on a slow link; if a peer is gone for good, run hopwire retire PEER",
 		"With `roamingClients`, this holds back sends and due jobs for topics and virtual topics, and" +
 			" the later sends of the same connection."},
-	{NoAnswer, "a linked broker has not answered a question",
+	{NoAnswer, "a linked broker has not answered a query",
 		"repair the link, or restart that broker if it is frozen",
 		"A broker [waits for an answer](network-rules.md#waiting-for-other-brokers) while bytes arrive" +
 			" on the link. Without the answer, it goes on as during a partition."},
@@ -259,8 +259,8 @@ var connectionReasons = []ReasonText{
 		"This is the code of every refusal that has no other, such as that of an invalid selector," +
 			" destination, acknowledgement or frame."},
 	{Disconnected, "the broker disconnected a client",
-		"correct the client; if it falls silent, check its heartbeats, what blocks it and the network," +
-			" and let a device disconnect before it sleeps",
+		"correct the client; if it stops responding, check its heartbeats, what blocks it and the" +
+			" network, and let a device disconnect before it sleeps",
 		"This is the code of every [disconnection](../operating/log.md#why-a-client-was-disconnected)" +
 			" that has no other."},
 	{HandshakeFailed, "a connection failed before its login",

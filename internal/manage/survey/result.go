@@ -44,7 +44,7 @@ func (r *Result) answers() []*Report {
 // whyMissing says why a broker that was asked has no report.
 func (r *Result) whyMissing() string {
 	if r.cut {
-		return "the network has more reports than one question may collect"
+		return "the network has more reports than one query may collect"
 	}
 	return "no answer within " + r.timeout.String()
 }

@@ -30,7 +30,7 @@ func (s *Session) Inflow() message.Inflow {
 // returns true, it calls answer on the loop later.
 func (s *Session) AskRelay(answer func(message.Inflow)) (asked bool) {
 	ask := s.conn.RelayInflow()
-	return ask != nil && s.cfg.Group.Go("question to a slave", func(ctx context.Context) error {
+	return ask != nil && s.cfg.Group.Go("query to a slave", func(ctx context.Context) error {
 		in := ask(ctx)
 		s.cfg.Hub.loop.Post(func() { answer(in) })
 		return nil

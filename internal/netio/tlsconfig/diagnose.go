@@ -85,13 +85,13 @@ func flawOf(path []*x509.Certificate, anchored bool, use x509.ExtKeyUsage) error
 	for i, c := range slices.Backward(path) {
 		role := "certificate"
 		if i > 0 {
-			role = "authority"
+			role = "CA"
 		}
 		var flaw error
 		switch isAnchor := anchored && i == len(path)-1; {
 		case i > 0 && c.BasicConstraintsValid && c.MaxPathLen >= 0 && i-1 > c.MaxPathLen:
-			flaw = fmt.Errorf("allows %d authorities below it, and the chain has %d; issue it with a"+
-				" greater pathlen, or trust the authority below it", c.MaxPathLen, i-1)
+			flaw = fmt.Errorf("allows %d CAs below it, and the chain has %d; issue it with a"+
+				" greater pathlen, or trust the CA below it", c.MaxPathLen, i-1)
 		case isAnchor:
 			flaw = ownFlaw(c, use)
 		default:
@@ -167,7 +167,7 @@ type Concern struct {
 func Review(anchor *x509.Certificate, use x509.ExtKeyUsage) *Concern {
 	differs := func(flaw error, consequence string) *Concern {
 		a := advice.Of(flaw)
-		return &Concern{"authority " + Subject(anchor) + " " + a.Text, consequence, a.Fix, true}
+		return &Concern{"CA " + Subject(anchor) + " " + a.Text, consequence, a.Fix, true}
 	}
 	const beyond = "certificates beyond it are refused, while ActiveMQ accepts them"
 	switch isRoot := NamesIssuer(anchor, anchor); {
@@ -175,7 +175,7 @@ func Review(anchor *x509.Certificate, use x509.ExtKeyUsage) *Concern {
 		return &Concern{Text: "certificate " + Subject(anchor) + " has X.509 version 1",
 			Consequence: "as in ActiveMQ, its owner can issue certificates for any subject, and so log in" +
 				" as anyone",
-			Fix: "unless it is an authority, issue it again with basicConstraints=CA:FALSE"}
+			Fix: "unless it is a CA, issue it again with basicConstraints=CA:FALSE"}
 	case !anchor.IsCA:
 	case ownFlaw(anchor, use) != nil:
 		return differs(ownFlaw(anchor, use),
@@ -187,7 +187,7 @@ func Review(anchor *x509.Certificate, use x509.ExtKeyUsage) *Concern {
 		return differs(advice.New("has a name constraint", "check the names that it has issued"), beyond)
 	case isRoot && anchor.MaxPathLenZero:
 		return differs(advice.New("has a path length of 0",
-			"trust the authorities below it, if there are any"), beyond)
+			"trust the CAs below it, if there are any"), beyond)
 	}
 	return nil
 }

@@ -114,9 +114,8 @@ func checkConstraints(chain []*x509.Certificate) error {
 }
 
 func constraintError(authority, c *x509.Certificate) error {
-	return fmt.Errorf("the name constraints of authority %s do not allow the names of certificate %s;"+
-		" issue it with names that they allow, or from another authority", Subject(authority),
-		Subject(c))
+	return fmt.Errorf("the name constraints of CA %s do not allow the names of certificate %s;"+
+		" issue it with names that they allow, or from another CA", Subject(authority), Subject(c))
 }
 
 // hostLike matches a common name that stands for a host.

@@ -76,7 +76,7 @@ func TestNameConstraintsCoverTheNameThatLogsIn(t *testing.T) {
 	}
 	narrowRoot := certs.SelfSigned(t, "CN=narrow", certs.Authority,
 		permits(true, tagged(dnsName, []byte("example.com"))))
-	const refused = `name constraints of authority "CN=sub"`
+	const refused = `name constraints of CA "CN=sub"`
 	verifyAll(t, map[string]ruleCase{
 		"inside":            {lax.Issue("CN=a, O=Partner"), root, ""},
 		"inside, critical":  {strict.Issue("CN=a, O=PARTNER"), root, ""},
@@ -99,7 +99,7 @@ func TestNameConstraintsCoverTheNameThatLogsIn(t *testing.T) {
 		"mail of a subdomain": {mail.Issue("CN=a", alternative("a@sub.example.com")), root, refused},
 		"a root, common name": {narrowRoot.Issue("CN=admin"), narrowRoot, ""},
 		"a root, alternative name": {narrowRoot.Issue("CN=a", certs.Hosts("other.com")), narrowRoot,
-			`name constraints of authority "CN=narrow"`},
+			`name constraints of CA "CN=narrow"`},
 	})
 }
 
@@ -144,11 +144,11 @@ func TestEveryStatedPurposeCountsAndTheCertificateAtFaultIsNamed(t *testing.T) {
 		"a critical UPN":           {root.Issue("CN=a", upn), root, ""},
 		"the issuer respelt":       {otherSpelling, root, ""},
 		"a critical extension":     {root.Issue("CN=a", unknown), root, `certificate "CN=a" has the unk`},
-		"a root with an extension": {odd.Issue("CN=a"), odd, `authority "CN=odd" has the unknown`},
+		"a root with an extension": {odd.Issue("CN=a"), odd, `CA "CN=odd" has the unknown`},
 		"an authority for servers": {root.Issue("CN=web", certs.Authority, certs.ServerOnly).
-			Issue("CN=a"), root, `authority "CN=web" has an extended key usage`},
+			Issue("CN=a"), root, `CA "CN=web" has an extended key usage`},
 		"a path too long": {short.Issue("CN=sub", certs.Authority).Issue("CN=a"), short,
-			`authority "CN=short" allows 0 authorities`},
+			`CA "CN=short" allows 0 CAs`},
 		"SHA-224": {changed(root.Issue("CN=a"), withSHA256, withSHA224), root, "signed with SHA-224"},
 	})
 	h := Client(&Credentials{Certificates: []tls.Certificate{otherSpelling.TLS()}}, Options{}, "")

@@ -87,7 +87,7 @@ func (f *groupFile) problems() (problems []*Problem) {
 			problems = append(problems, &Problem{Suspect, f.path, 0,
 				"member " + quote(name) + " of group " + quote(f.members[member][0]) + " is no user in " +
 					where,
-				"nobody gets the group's rights by that name",
+				"nobody gets the group's permissions by that name",
 				"write the name exactly as there, and separate names with commas"})
 		}
 	}
@@ -96,6 +96,6 @@ func (f *groupFile) problems() (problems []*Problem) {
 	}
 	// This may be a file of users, so the names may be passwords.
 	return []*Problem{{Suspect, f.path, 0, "no member of any group is a user in " + where,
-		"no user has the rights of a group",
+		"no user has the permissions of a group",
 		"write each line as group=user,user, with the names exactly as there"}}
 }

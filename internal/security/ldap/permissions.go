@@ -91,7 +91,7 @@ func (r *Permissions) Known() bool { return r.known.Load() }
 // without any permission would not subscribe again later, and a session that it resumed would stop
 // keeping messages.
 var ErrUnknown error = &message.Error{Kind: message.Unavailable,
-	Text: "the broker has not read its rights from LDAP yet: try again later"}
+	Text: "the broker has not read its permissions from LDAP yet: try again later"}
 
 // Guard returns an authenticator that fails with ErrUnknown until the permissions are known.
 func (r *Permissions) Guard(users access.Authenticator) access.Authenticator {
@@ -131,11 +131,11 @@ func (r *Permissions) update(ctx context.Context, timeout time.Duration, log *sl
 	problem := ""
 	switch {
 	case err != nil && r.Known():
-		problem = "the rights cannot be refreshed from LDAP, so the last ones stay: " + err.Error()
+		problem = "the permissions cannot be refreshed from LDAP, so the last ones stay: " + err.Error()
 	case err != nil:
-		problem = "the rights cannot be read from LDAP, so nobody can log in: " + err.Error()
+		problem = "the permissions cannot be read from LDAP, so nobody can log in: " + err.Error()
 	case len(m.Entries) == 0:
-		problem = "LDAP has no rights to any queue or topic; check the search bases and filters"
+		problem = "LDAP has no permissions on any queue or topic; check the search bases and filters"
 	}
 	// The text of a network error has a new local port each time.
 	if problem != "" && !slices.Contains(r.Problems(), problem) && (err == nil || !r.failed) {
@@ -149,12 +149,12 @@ func (r *Permissions) update(ctx context.Context, timeout time.Duration, log *sl
 	}
 	for _, note := range notes {
 		if !slices.Contains(r.notes, note) {
-			log.Warn("rights in LDAP: " + note)
+			log.Warn("permissions in LDAP: " + note)
 		}
 	}
 	changed := !r.Known() || !reflect.DeepEqual(m, r.current)
 	if changed || recovered {
-		log.Info("rights read from LDAP", "destinations", len(m.Entries))
+		log.Info("permissions read from LDAP", "destinations", len(m.Entries))
 	}
 	if changed {
 		r.current = m

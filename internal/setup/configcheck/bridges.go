@@ -97,7 +97,7 @@ func loginFix(b *topology.Bridge) string {
 	// The connector's own broker checks userName too, so changing that one would only move the fault.
 	if b.Connector.RemoteUserName != "" || b.Owner().Authorization != nil {
 		return "set the connector's remoteUserName and remotePassword to those of a user in " +
-			b.Peer().File + "; for two folders of hopwire init --hosts, run hopwire init --link"
+			b.Peer().File + "; for two directories of hopwire init --hosts, run hopwire init --link"
 	}
 	return "give the connector the userName and password of a user in " + b.Peer().File
 }

@@ -128,7 +128,7 @@ func unknownUsers(b *config.Broker) (out []Finding) {
 			out = append(out, Finding{Level: Risk, Rule: UnknownUser, Pos: n.Pos,
 				Text: fmt.Sprintf("network connector %s: userName %q cannot log in to its own broker (%s)",
 					n.Name, n.UserName, err),
-				Consequence: "its bridges have none of the rights that the authorizationPlugin grants",
+				Consequence: "its bridges have none of the permissions that the authorizationPlugin grants",
 				Fix: "give it the userName and password of a user of the simpleAuthenticationPlugin; if the" +
 					" peer needs another login, put that into remoteUserName and remotePassword"})
 		}

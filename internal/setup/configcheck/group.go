@@ -93,7 +93,7 @@ func disagreement(a, b *config.Broker) Finding {
 			Consequence: "after a failover, peers take the master for another broker",
 			Fix:         "give all members the same"}
 	case slices.Contains(a.Differences(b), "plugins"):
-		return Finding{Text: "differ in their users, passwords, rights or other plugins",
+		return Finding{Text: "differ in their users, passwords, permissions or other plugins",
 			Consequence: "who may do what changes with a failover",
 			Fix:         "give all members the same <plugins> and property files"}
 	case x.RelayClients != y.RelayClients:

@@ -127,10 +127,10 @@ var networkCases = []struct {
 		[]string{"clients-move 1.xml:2: roamingClients is off"}},
 	{"clients that roam", false,
 		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: balancing}}, nil},
-	{"clients that roam under rights", false,
+	{"clients that roam with permissions", false,
 		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: anyPermissions}},
 		[]string{"clients-stay 1.xml:1: but no peerGroups"}},
-	{"clients that roam under rights, among named peers", false, []testBroker{
+	{"clients that roam with permissions, among named peers", false, []testBroker{
 		{name: "a", attributes: `roamingClients="true" peerGroups="g"`, inside: anyPermissions}}, nil},
 	{"a star with --one-hop whose clients roam", true, []testBroker{
 		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}},

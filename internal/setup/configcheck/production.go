@@ -45,7 +45,7 @@ var productionItems = []struct {
 	{ProductionLimits, "systemUsage limits the memory and the disk", usageIsLimited},
 	{ProductionEncryption, "connections between machines have TLS", connectionsAreEncrypted},
 	{ProductionLogin, "ports beyond loopback need a login that is hard to guess", clientsLogIn},
-	{ProductionRights, "ports beyond loopback are under rights", permissionsAreInForce},
+	{ProductionRights, "ports beyond loopback check permissions", permissionsAreInForce},
 	{ProductionPeers, "beyond loopback, only peerGroups may open a bridge", peersAreNamed},
 	{ProductionConsole, "the file's console has a login, and TLS beyond loopback", consoleIsClosed},
 	{ProductionSecrets, "other users of the machine cannot read the secrets", secretsArePrivate},
@@ -199,7 +199,7 @@ func permissionsAreInForce(f *File) []Finding {
 	}
 	return []Finding{{Pos: b.Pos, Text: "broker " + b.Name + " has no authorizationPlugin",
 		Consequence: "every client may read and delete all messages",
-		Fix:         "grant rights to groups; see docs/security/security.md#permissions"}}
+		Fix:         "grant permissions to groups; see docs/security/security.md#permissions"}}
 }
 
 func peersAreNamed(f *File) []Finding {

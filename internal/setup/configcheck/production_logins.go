@@ -159,8 +159,8 @@ func directoriesInClearText(b *config.Broker) (out []Finding) {
 	}
 	if a := b.Authorization; a != nil && a.LDAP != nil && dialsPlainLDAP(a.LDAP.Attributes()) {
 		out = append(out, Finding{Pos: a.LDAP.Pos,
-			Text:        "the rights are read from a directory without TLS",
-			Consequence: "its password and the rights cross the network in clear text",
+			Text:        "the permissions are read from a directory without TLS",
+			Consequence: "its password and the permissions cross the network in clear text",
 			Fix:         "use ldaps://"})
 	}
 	return out

@@ -21,7 +21,7 @@ func TestCheckSaysWhetherABridgeOverTLSWillConnect(t *testing.T) {
 		{"ssl", ofA, "auto+" + mutual, absent, `^partly served: key-store-unreadable`},
 		{"ssl", ofA, mutual, certs.SSLContext(t, ca.Issue("CN=b"), ca, certs.SelfSigned(t, "CN=web",
 			certs.Authority, certs.ServerOnly)),
-			`^served: trusted-certificate: trust store [^ ]*: authority "CN=web" has an extended key`},
+			`^served: trusted-certificate: trust store [^ ]*: CA "CN=web" has an extended key`},
 		{"tcp", absent, "tcp://127.0.0.2:61616", absent, `^served:$`},
 		{"ssl", ofA, "tcp://127.0.0.2:61616", "", `handshake-fails: .*uses TLS, but .* is plain tcp`},
 		{"tcp", "", mutual, absent, `handshake-fails: .*is plain text, but .* requires TLS`},

@@ -86,7 +86,7 @@ func webServer(w *config.Web) (out []Finding) {
 		add(NotServed, advice.Of(err), "on this machine, the web server's port is not opened")
 	}
 	for _, warning := range warnings {
-		add(Risk, warning.Advice, "some logins to the web server fail, or lack a right")
+		add(Risk, warning.Advice, "some logins to the web server fail, or lack a permission")
 		out[len(out)-1].StrictOnly = warning.strictOnly
 	}
 	if !w.IsLoopback() && !w.HasLogin() {

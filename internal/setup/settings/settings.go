@@ -286,7 +286,7 @@ func Check(c *config.Broker, compat int) error {
 	}
 	if a := c.Authorization; a != nil && a.LDAP != nil {
 		_, err := LDAPPermissions(a.LDAP)
-		add(a.LDAP.Pos, "rights from LDAP: ", err)
+		add(a.LDAP.Pos, "permissions from LDAP: ", err)
 	}
 	if len(problems) == 0 {
 		return nil

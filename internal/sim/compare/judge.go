@@ -203,7 +203,7 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 		m.isRejected = true
 	}
 	if isMarked && g.isStrict && !from.mayHaveDelivered(m) {
-		g.differs("mark in "+from.kind(), "%s has marked %s, which nobody can have had", from.name, m)
+		g.differs("mark in "+from.kind(), "%s has flagged %s, which nobody can have had", from.name, m)
 	}
 	if slices.Contains(from.network, m) {
 		mayRepeat := g.mayRepeat || (from.isVirtual() && slices.Contains(from.mayGet, m))

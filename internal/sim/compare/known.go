@@ -26,11 +26,11 @@ var (
 	rerouting = KnownDifference{"rerouting",
 		"Non-durable subscribers can miss the messages that are under way when a link or a broker" +
 			" fails. A temporary queue misses only those that a broker holds when it stops."}
-	markedRepeat = KnownDifference{"marked repeat",
-		"After a lost connection, a message may come again, marked as redelivered. One broker does" +
+	markedRepeat = KnownDifference{"flagged repeat",
+		"After a lost connection, a message may come again, with the redelivered flag. One broker does" +
 			" that too, but with other messages. So may an early message in a new queue of a virtual" +
-			" topic. A consumer that closes after a failover can leave its prefetched messages marked." +
-			" After a durable subscriber has moved during a fault, new messages can be marked if their" +
+			" topic. A consumer that closes after a failover can leave its prefetched messages flagged." +
+			" After a durable subscriber has moved during a fault, new messages can be flagged if their" +
 			" producer's clock is behind a broker's."}
 	lostDisk = KnownDifference{"lost disk",
 		"The messages that were on a lost disk alone are lost. If the connectors have TTLs, so is a" +

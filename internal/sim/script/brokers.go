@@ -87,7 +87,7 @@ func give(perms sim.Permissions, text string) error {
 func (s *Script) grant(l line) error {
 	perms := s.perms[l.word(0)]
 	if perms == nil {
-		return fmt.Errorf("broker %q has no rights", l.word(0))
+		return fmt.Errorf("broker %q has no permissions", l.word(0))
 	}
 	return give(perms, l.word(1))
 }

@@ -126,7 +126,7 @@ func (s *Script) outboxed(l line) error {
 			doubled++
 		}
 	}
-	s.printf("%d confirmed, %d missing, %d doubled without a mark, %d with one", o.done(), missing,
-		doubledUnmarked, doubled)
+	s.printf("%d confirmed, %d missing, %d duplicated without the flag, %d with it", o.done(),
+		missing, doubledUnmarked, doubled)
 	return nil
 }

@@ -80,7 +80,7 @@ func (s *Store) countPieces(id store.DestID, seq store.Seq) (uint64, error) {
 	}
 	n, ok := record.DecodePieceCount(rec)
 	if !ok {
-		return 0, s.corrupt(fmt.Sprintf("the pieces of message %d of destination %d", seq, id),
+		return 0, s.corrupt(fmt.Sprintf("the fragments of message %d of destination %d", seq, id),
 			record.ErrMalformed)
 	}
 	return n, nil

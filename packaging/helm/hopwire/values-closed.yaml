@@ -1,4 +1,4 @@
-# A closed installation: TLS on every port, a login and rights for each application, and a
+# A closed installation: TLS on every port, a login and permissions for each application, and a
 # NetworkPolicy. Copy it, and name your own applications and destinations.
 tls:
   generate: true

@@ -30,8 +30,8 @@ auth:
   existingSecret: ""
   # More users, such as {name: billing, groups: [billing]}. Each has the key password-NAME in the Secret.
   users: []
-  # Rights of groups, such as {queue: "orders.>", read: [billing], write: [clients], admin: [clients]},
-  # or the same with topic. With any entry, users have no other rights; without one, they have all.
+  # Permissions of groups, such as {queue: "orders.>", read: [billing], write: [clients], admin: [clients]},
+  # or the same with topic. With any entry, users have no other permissions; without one, they have all.
   rights: []
 
 tls:
@@ -39,7 +39,7 @@ tls:
   # In a mesh or a replicated group the certificate needs the name
   # *.FULLNAME-pods.NAMESPACE.svc.CLUSTERDOMAIN.
   secretName: ""
-  # In place of secretName, the chart makes an authority and a certificate.
+  # In place of secretName, the chart makes a certificate authority (CA) and a certificate.
   generate: false
   # More DNS names for that certificate, such as that of a load balancer.
   extraNames: []
@@ -55,16 +55,16 @@ ports:
   ws: 0
 
 # In the modes failover and replicated, OpenWire clients and bridges leave a master that has been
-# silent for two to three times this many milliseconds; those of Hopwire 0.3.0 after once that time.
+# unresponsive for two to three times this many milliseconds; those of Hopwire 0.3.0 after once that time.
 # Keep nested.soTimeout in the Java clients' URL at three times this value plus 1000.
 offeredInactivityDuration: 2000
 
-# In the mode replicated, a master that has been silent for this many milliseconds is replaced. The
+# In the mode replicated, a master that has not responded for this many milliseconds is replaced. The
 # default is 1000. Raise both values if pods can be paused or throttled for longer.
 electionTimeout: null
 
 # In the mode replicated, every pod takes clients, and a slave passes them on to the master. The
-# Service then selects all pods, and they need no rights in Kubernetes. It needs an image from 0.6.0.
+# Service then selects all pods, and they need no permissions in Kubernetes. It needs an image from 0.6.0.
 relayClients: false
 
 service:

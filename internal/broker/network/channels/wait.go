@@ -111,9 +111,9 @@ func (w *Wait) abandon() {
 }
 
 func (w *Wait) describe() string {
-	text := "broker " + w.link.PeerName + " has not answered a question about " + w.subject
+	text := "broker " + w.link.PeerName + " has not answered a query about " + w.subject
 	if w.link.isSilent {
-		return fmt.Sprintf("%s, and its link has been silent for over %v", text, MaxSilence)
+		return fmt.Sprintf("%s, and its link has been unresponsive for over %v", text, MaxSilence)
 	}
 	return text + " in time, although its link is up"
 }

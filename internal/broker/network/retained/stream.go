@@ -191,7 +191,7 @@ func (l *link) receiveChunk(chunk []byte) (valid bool) {
 			l.skip = end
 			l.t.Runtime.Emit(event.Event{Kind: event.PeerWarning, Of: string(l.Peer), Text: fmt.Sprintf(
 				"%s: a retained message of %d bytes is too large to be shared; raise memoryUsage or, if"+
-					" the bridge's user has limited rights, set peerGroups", l.PeerName, size)})
+					" the bridge's user has limited permissions, set peerGroups", l.PeerName, size)})
 		case n == 0 || len(b) < end: // the rest is in a later chunk
 			l.in = b
 			return valid

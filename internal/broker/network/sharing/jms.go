@@ -51,7 +51,7 @@ func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Permissions) e
 	// permissions.
 	if !r.HasAll(access.Read, []string{info.Destination.Name}) {
 		return r.DenyStored("join shared subscription "+string(id), info.Destination,
-			"each member needs the right to read all that the wildcard matches")
+			"each member needs permission to read all that the wildcard matches")
 	}
 	if g := t.byName[name]; g != nil && g.hasMembers() {
 		return nil // after a partition, another definition may have members too

@@ -40,8 +40,8 @@
     <!--
       Only clients on this machine can connect. To accept others, add a simpleAuthenticationPlugin,
       then change 127.0.0.1 to 0.0.0.0.
-      With offeredInactivityDuration, clients and bridges leave a silent master after about 5 s.
-      If you raise it, keep the soTimeout in the clients' URL at three times its value plus 1000.
+      With offeredInactivityDuration, clients and bridges leave an unresponsive master after about
+      5 s. If you raise it, keep the soTimeout in the clients' URL at three times its value plus 1000.
     -->
     <transportConnectors>
       <transportConnector name="openwire" uri="@CLIENTS@?wireFormat.offeredInactivityDuration=2000"/>

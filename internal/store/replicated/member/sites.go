@@ -27,7 +27,7 @@ func (m *Member) switchTo(target *Seat) (*Group, error) {
 		case !p.canServe():
 			return nil, refuse("%s could not serve clients; hopwire members says why", s.Address)
 		case differing(p.Readiness, m.host.Readiness()) != nil:
-			return nil, refuse("%s has other users, rights or policies than the master; first give all"+
+			return nil, refuse("%s has other users, permissions or policies than the master; first give all"+
 				" members the same files, as hopwire deploy does", s.Address)
 		}
 	}

@@ -10,7 +10,7 @@
 {{- $names := list $name $service (print $service ".svc") (printf "%s.svc.%s" $service .Values.clusterDomain)
   (printf "*.%s-pods" $name) (print "*." (include "hopwire.podDomain" .)) "localhost" }}
 {{- $own := genSignedCert $name nil (concat $names (.Values.tls.extraNames | default list)) 730 $ca }}
-# The authority is kept over upgrades. No pod mounts its key.
+# The certificate authority is kept over upgrades. No pod mounts its key.
 apiVersion: v1
 kind: Secret
 type: kubernetes.io/tls

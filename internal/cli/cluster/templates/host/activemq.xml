@@ -1,8 +1,8 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  This file is the same on every host; host.properties has what differs. Edit it in the folder
-  "shared", and run "hopwire deploy". Users, rights and policies apply within seconds. For other
-  changes, that command restarts one host after another.
+  This file is the same on every host; host.properties has what differs. Edit it in the directory
+  "shared", and run "hopwire deploy". Users, permissions and policies apply within seconds. For
+  other changes, that command restarts one host after another.
 -->
 <beans xmlns="http://www.springframework.org/schema/beans">
 
@@ -66,7 +66,7 @@
         The group "applications" may use every queue and topic. A user in another group may use
         only what an entry grants to that group, such as:
           <authorizationEntry queue="orders.>" read="shop" write="shop" admin="shop"/>
-        admin is the right to create and remove a destination.
+        admin is the permission to create and remove a destination.
       -->
       <authorizationPlugin>
         <map>
@@ -102,7 +102,7 @@
 
     <!--
       Remove the protocols that you do not use. With offeredInactivityDuration, OpenWire clients
-      leave a host that has gone silent after about 5 s. If you raise it, keep the soTimeout in the
+      leave a host that does not respond after about 5 s. If you raise it, keep the soTimeout in the
       clients' URL at three times its value plus 1000.
       Other protocols receive an AMQP client's message in AMQP's encoding. To convert it to text,
       bytes or a map, add the option transport.transformer=jms to the uri of "amqp".
