@@ -14,11 +14,7 @@ import (
 )
 
 // ask sends requests whose replies go to a temporary queue of the application.
-func (s *Script) ask(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) ask(l line, n *sim.Node) error {
 	count := l.amount("n", 1, maxMessages)
 	x := &client{c: s.w.Client(l.as())}
 	s.clients[l.as()] = x
@@ -72,11 +68,7 @@ func destination(text string) message.Destination {
 	return d
 }
 
-func (s *Script) sub(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) sub(l line, n *sim.Node) error {
 	name := l.as()
 	prefetch := l.number("prefetch", 1000)
 	batch := l.number("batch", 1)
@@ -222,11 +214,7 @@ func logIn(c *sim.Client, l line) {
 	c.Anonymous = l.has("anonymous")
 }
 
-func (s *Script) send(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) send(l line, n *sim.Node) error {
 	c := s.producer(l, n)
 	if l.has("newProducer") {
 		c.RenewProducer()

@@ -29,11 +29,7 @@ func (s *Script) make(l line) error { return s.withProducer(l, (*sim.Client).Cre
 
 func (s *Script) delete(l line) error { return s.withProducer(l, (*sim.Client).DeleteDestination) }
 
-func (s *Script) pauseQueue(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) pauseQueue(l line, n *sim.Node) error {
 	core, name, isPaused := n.Core(), destination(l.word(1)), !l.has("off")
 	n.Operate(func() {
 		core.Pause(name, isPaused, "an operator", func(err error) {
@@ -46,11 +42,7 @@ func (s *Script) pauseQueue(l line) error {
 }
 
 // transfer moves a queue's messages to another destination, as hopwire move does.
-func (s *Script) transfer(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) transfer(l line, n *sim.Node) error {
 	request := admin.Request{Action: admin.Move, Queue: destination(l.word(1)),
 		To: destination(l.word(2))}
 	core := n.Core()

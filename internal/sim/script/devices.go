@@ -14,11 +14,7 @@ import (
 )
 
 // connect connects an MQTT device, which it creates if necessary.
-func (s *Script) connect(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) connect(l line, n *sim.Node) error {
 	spec := sim.DeviceSpec{ClientID: l.option("id", ""), User: l.option("user", ""),
 		CleanStart: l.has("clean"), KeepAlive: l.time("keepAlive", 0), Work: l.time("work", 0),
 		Window: uint16(l.amount("window", 0, math.MaxUint16)), Virtual: l.has("virtual"),

@@ -63,11 +63,7 @@ func (s *Script) networkDurables(l line) error {
 }
 
 // durables lists a broker's durable subscriptions and orphans, and optionally its memory use.
-func (s *Script) durables(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) durables(l line, n *sim.Node) error {
 	if l.has("stored") {
 		for _, b := range n.Backlogs() {
 			if x := b.Subscription; x != nil {
@@ -94,11 +90,7 @@ func (s *Script) durables(l line) error {
 }
 
 // orphan adopts or drops an orphan, as an operator does.
-func (s *Script) orphan(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) orphan(l line, n *sim.Node) error {
 	report := func(_ admin.Removed, err error) {
 		if err != nil {
 			s.printf("refused: %v", err)

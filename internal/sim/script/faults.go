@@ -71,11 +71,7 @@ func (s *Script) start(l line) error {
 
 func (s *Script) discard(l line) error { return s.at(l, (*sim.Node).Discard) }
 
-func (s *Script) backup(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) backup(l line, n *sim.Node) error {
 	return n.Backup()
 }
 

@@ -2,6 +2,7 @@ package script
 
 import (
 	"hopwire/internal/domain/network"
+	"hopwire/internal/sim"
 )
 
 // retire acts like hopwire retire on one broker or, with leaving, like the end of a hand-over.
@@ -27,11 +28,7 @@ func (s *Script) retire(l line) error {
 }
 
 // showPeers prints a broker's table of peers.
-func (s *Script) showPeers(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) showPeers(l line, n *sim.Node) error {
 	for _, p := range n.Core().KnownPeers() {
 		if p.State == network.PeerRetired {
 			s.printf("%s (%s): %s, %s", p.Name, p.ID, p.State, p.Cause)

@@ -1,13 +1,12 @@
 package script
 
-import "hopwire/internal/broker/admin"
+import (
+	"hopwire/internal/broker/admin"
+	"hopwire/internal/sim"
+)
 
 // purge deletes a queue's messages as the queue's MBean does, including those that consumers hold.
-func (s *Script) purge(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) purge(l line, n *sim.Node) error {
 	request := admin.Request{Action: admin.Delete, Queue: destination(l.word(1)),
 		IncludeDelivered: true}
 	core := n.Core()

@@ -140,11 +140,7 @@ func (s *Script) rate(l line) error {
 	})
 }
 
-func (s *Script) state(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) state(l line, n *sim.Node) error {
 	want, hops := destination(l.word(1)), l.has("received")
 	if !n.Up() {
 		s.printf("%s is down", n.Name())
@@ -168,11 +164,7 @@ func (s *Script) state(l line) error {
 }
 
 // browse prints the messages that a browser sees.
-func (s *Script) browse(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) browse(l line, n *sim.Node) error {
 	c := s.w.Client("browser")
 	c.Connect(n)
 	ids, done := []message.MessageID{}, false
@@ -195,11 +187,7 @@ func (s *Script) browse(l line) error {
 	return nil
 }
 
-func (s *Script) explain(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) explain(l line, n *sim.Node) error {
 	done := false
 	n.Core().Explain(destination(l.word(1)), nil, func(e *inspect.Explanation) {
 		done = true
@@ -240,11 +228,7 @@ func (s *Script) explain(l line) error {
 }
 
 // attention prints the destinations and failures of a broker that need attention.
-func (s *Script) attention(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) attention(l line, n *sim.Node) error {
 	const limit = 20
 	severities := [...]string{inspect.Notice: "notice", inspect.Warning: "warning",
 		inspect.Critical: "critical"}
@@ -273,11 +257,7 @@ func (s *Script) attention(l line) error {
 }
 
 // departures prints where the messages of a destination have gone.
-func (s *Script) departures(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) departures(l line, n *sim.Node) error {
 	n.Core().Explain(destination(l.word(1)), nil, func(e *inspect.Explanation) {
 		if e == nil {
 			s.printf("no such destination")
@@ -366,11 +346,7 @@ func (s *Script) details(cmd any) string {
 }
 
 // demand prints what a broker's bridges know about the consumers of a destination.
-func (s *Script) demand(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) demand(l line, n *sim.Node) error {
 	dest := destination(l.word(1))
 	report := func(st bridge.Status) {
 		for _, d := range st.Demands {
@@ -390,11 +366,7 @@ func (s *Script) demand(l line) error {
 }
 
 // trace switches a broker's tracing, or prints the steps that it has recorded for a message.
-func (s *Script) trace(l line) error {
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) trace(l line, n *sim.Node) error {
 	if oneIn, ok := map[string]uint32{"off": 0, "on": 1}[l.word(1)]; ok {
 		n.Core().SetTracing(oneIn, "the script")
 		return nil

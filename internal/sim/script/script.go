@@ -22,18 +22,18 @@ import (
 // verbs maps each command word to its implementation.
 var verbs = map[string]func(*Script, line) error{
 	"ack":             (*Script).ack,
-	"adopt":           (*Script).orphan,
-	"ask":             (*Script).ask,
-	"attention":       (*Script).attention,
-	"backup":          (*Script).backup,
+	"adopt":           onRunning((*Script).orphan),
+	"ask":             onBroker((*Script).ask),
+	"attention":       onRunning((*Script).attention),
+	"backup":          onBroker((*Script).backup),
 	"bandwidth":       (*Script).bandwidth,
 	"broker":          (*Script).broker,
-	"browse":          (*Script).browse,
+	"browse":          onRunning((*Script).browse),
 	"captured":        (*Script).capturedBetween,
 	"clock":           (*Script).clock,
 	"clog":            (*Script).clog,
 	"close":           (*Script).close,
-	"connect":         (*Script).connect,
+	"connect":         onRunning((*Script).connect),
 	"devices":         (*Script).showDevices,
 	"disconnect":      (*Script).disconnect,
 	"filter":          (*Script).filter,
@@ -46,13 +46,13 @@ var verbs = map[string]func(*Script, line) error{
 	"cut":             (*Script).cut,
 	"delay":           (*Script).delay,
 	"delete":          (*Script).delete,
-	"demand":          (*Script).demand,
-	"departures":      (*Script).departures,
+	"demand":          onRunning((*Script).demand),
+	"departures":      onRunning((*Script).departures),
 	"discard":         (*Script).discard,
 	"disk":            (*Script).disk,
-	"drop":            (*Script).orphan,
-	"durables":        (*Script).durables,
-	"explain":         (*Script).explain,
+	"drop":            onRunning((*Script).orphan),
+	"durables":        onRunning((*Script).durables),
+	"explain":         onRunning((*Script).explain),
 	"failover":        (*Script).failOver,
 	"finished":        (*Script).finished,
 	"got":             (*Script).got,
@@ -78,9 +78,9 @@ var verbs = map[string]func(*Script, line) error{
 	"outbox":          (*Script).outbox,
 	"outboxed":        (*Script).outboxed,
 	"pause":           (*Script).pause,
-	"pauseQueue":      (*Script).pauseQueue,
+	"pauseQueue":      onRunning((*Script).pauseQueue),
 	"pool":            (*Script).pool,
-	"purge":           (*Script).purge,
+	"purge":           onRunning((*Script).purge),
 	"rate":            (*Script).rate,
 	"receive":         (*Script).receive,
 	"reconfigure":     (*Script).reconfigure,
@@ -91,28 +91,50 @@ var verbs = map[string]func(*Script, line) error{
 	"reset":           (*Script).reset,
 	"restart":         (*Script).restart,
 	"retire":          (*Script).retire,
-	"peers":           (*Script).showPeers,
+	"peers":           onRunning((*Script).showPeers),
 	"run":             (*Script).run,
-	"send":            (*Script).send,
+	"send":            onBroker((*Script).send),
 	"settle":          (*Script).settle,
 	"shares":          (*Script).shares,
 	"spilled":         (*Script).spilled,
 	"stall":           (*Script).stall,
 	"start":           (*Script).start,
-	"state":           (*Script).state,
+	"state":           onBroker((*Script).state),
 	"stop":            (*Script).stop,
-	"sub":             (*Script).sub,
+	"sub":             onBroker((*Script).sub),
 	"tail":            (*Script).tail,
 	"tailed":          (*Script).tailed,
 	"temps":           (*Script).temps,
-	"trace":           (*Script).trace,
-	"transfer":        (*Script).transfer,
+	"trace":           onRunning((*Script).trace),
+	"transfer":        onRunning((*Script).transfer),
 	"unique":          (*Script).unique,
 	"unlink":          (*Script).unlink,
 	"unlock":          (*Script).unlock,
 	"unsubscribe":     (*Script).unsubscribe,
 	"watch":           (*Script).watch,
 	"world":           (*Script).world,
+}
+
+// onRunning makes a verb of a method that needs the running broker that the line names first.
+func onRunning(method func(*Script, line, *sim.Node) error) func(*Script, line) error {
+	return func(s *Script, l line) error {
+		n, err := s.running(l.word(0))
+		if err != nil {
+			return err
+		}
+		return method(s, l, n)
+	}
+}
+
+// onBroker is like onRunning, but the broker may be down.
+func onBroker(method func(*Script, line, *sim.Node) error) func(*Script, line) error {
+	return func(s *Script, l line) error {
+		n, err := s.node(l.word(0))
+		if err != nil {
+			return err
+		}
+		return method(s, l, n)
+	}
 }
 
 // formerVerbs maps old command words to the current ones, so that saved scripts still run.
