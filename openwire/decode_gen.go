@@ -14,7 +14,7 @@ func (x *BrokerInfo) decode(d *Decoder) {
 	x.ResponseRequired = d.flag()
 	x.BrokerID = d.cachedBrokerId()
 	x.BrokerURL = d.string(&empty, EmptyBrokerInfoBrokerURL)
-	x.PeerBrokerInfos = d.arrayBrokerInfo()
+	x.PeerBrokerInfos = decodeArray(d, d.nestedBrokerInfo)
 	x.BrokerName = d.string(&empty, EmptyBrokerInfoBrokerName)
 	x.SlaveBroker = d.flag()
 	x.MasterBroker = d.flag()
@@ -86,7 +86,7 @@ func (x *ConsumerInfo) decode(d *Decoder) {
 	x.OptimizedAcknowledge = d.flag()
 	x.NoRangeAcks = d.flag()
 	if d.version >= 4 {
-		x.NetworkConsumerPath = d.arrayConsumerId()
+		x.NetworkConsumerPath = decodeArray(d, d.nestedConsumerId)
 	}
 	x.Empty = empty
 }
@@ -325,7 +325,7 @@ func (x *DataArrayResponse) decode(d *Decoder) {
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.CorrelationID = d.int32()
-	x.Data = d.arrayAny()
+	x.Data = decodeArray(d, d.nestedAny)
 }
 
 func (x *IntegerResponse) decode(d *Decoder) {
@@ -428,7 +428,7 @@ func (x *BrokerSubscriptionInfo) decode(d *Decoder) {
 	x.ResponseRequired = d.flag()
 	x.BrokerID = d.nestedBrokerId()
 	x.BrokerName = d.string(&empty, EmptyBrokerSubscriptionInfoBrokerName)
-	x.SubscriptionInfos = d.arrayConsumerInfo()
+	x.SubscriptionInfos = decodeArray(d, d.nestedConsumerInfo)
 	x.Empty = empty
 }
 

@@ -13,7 +13,7 @@ func (x *BrokerInfo) encode(e *Encoder) {
 	e.flag(x.ResponseRequired)
 	e.cachedBrokerId(x.BrokerID)
 	e.string(x.BrokerURL, x.Empty&EmptyBrokerInfoBrokerURL != 0)
-	e.arrayBrokerInfo(x.PeerBrokerInfos)
+	encodeArray(e, x.PeerBrokerInfos)
 	e.string(x.BrokerName, x.Empty&EmptyBrokerInfoBrokerName != 0)
 	e.flag(x.SlaveBroker)
 	e.flag(x.MasterBroker)
@@ -76,12 +76,12 @@ func (x *ConsumerInfo) encode(e *Encoder) {
 	e.flag(x.Retroactive)
 	e.byte(byte(x.Priority))
 	e.arrayBrokerId(x.BrokerPath)
-	e.nestedNetworkBridgeFilter(x.AdditionalPredicate)
+	e.nestedAny(x.AdditionalPredicate)
 	e.flag(x.NetworkSubscription)
 	e.flag(x.OptimizedAcknowledge)
 	e.flag(x.NoRangeAcks)
 	if e.version >= 4 {
-		e.arrayConsumerId(x.NetworkConsumerPath)
+		encodeArray(e, x.NetworkConsumerPath)
 	}
 }
 
@@ -309,7 +309,7 @@ func (x *DataArrayResponse) encode(e *Encoder) {
 	e.int32(x.CommandID)
 	e.flag(x.ResponseRequired)
 	e.int32(x.CorrelationID)
-	e.arrayAny(x.Data)
+	encodeArray(e, x.Data)
 }
 
 func (x *IntegerResponse) encode(e *Encoder) {
@@ -330,12 +330,12 @@ func (x *JournalTopicAck) encode(e *Encoder) {
 	e.int64(x.MessageSequenceID)
 	e.string(x.SubscriptionName, x.Empty&EmptyJournalTopicAckSubscriptionName != 0)
 	e.string(x.ClientID, x.Empty&EmptyJournalTopicAckClientID != 0)
-	e.nestedTransactionId(x.TransactionID)
+	e.nestedAny(x.TransactionID)
 }
 
 func (x *JournalQueueAck) encode(e *Encoder) {
 	e.nestedDestination(x.Destination)
-	e.nestedMessageAck(x.MessageAck)
+	e.nestedAny(x.MessageAck)
 }
 
 func (x *JournalTrace) encode(e *Encoder) {
@@ -343,7 +343,7 @@ func (x *JournalTrace) encode(e *Encoder) {
 }
 
 func (x *JournalTransaction) encode(e *Encoder) {
-	e.nestedTransactionId(x.TransactionID)
+	e.nestedAny(x.TransactionID)
 	e.byte(byte(x.Type))
 	e.flag(x.WasPrepared)
 }
@@ -403,7 +403,7 @@ func (x *BrokerSubscriptionInfo) encode(e *Encoder) {
 	e.flag(x.ResponseRequired)
 	e.nestedBrokerId(x.BrokerID)
 	e.string(x.BrokerName, x.Empty&EmptyBrokerSubscriptionInfoBrokerName != 0)
-	e.arrayConsumerInfo(x.SubscriptionInfos)
+	encodeArray(e, x.SubscriptionInfos)
 }
 
 func (x *Destination) encode(e *Encoder) {

@@ -57,7 +57,7 @@ func NewEncoder(f Format) *Encoder {
 // exceeds the format's MaxFrameSize.
 func (e *Encoder) Append(dst []byte, x DataStructure) ([]byte, error) {
 	s, ok := x.(structure)
-	if !ok || s.isNil() {
+	if !ok || isNil(s) {
 		return dst, &EncodeError{Reason: fmt.Sprintf("%T is not a structure of this package", x)}
 	}
 	if _, null := x.(*NullCommand); null {
@@ -359,8 +359,6 @@ func (e *Encoder) checkKind(s structure) {
 	}
 }
 
-func (e *Encoder) nestedTransactionId(x TransactionId) { e.nestedAny(x) }
-
 func (e *Encoder) nestedAny(x DataStructure) {
 	if x == nil {
 		e.flag(false)
@@ -370,11 +368,31 @@ func (e *Encoder) nestedAny(x DataStructure) {
 	switch {
 	case !ok:
 		e.fail("it holds a %T", x)
-	case s.isNil():
+	case isNil(s):
 		e.flag(false)
 	case e.open(s.TypeID()):
 		e.checkKind(s)
 		s.encode(e)
 		e.depth--
+	}
+}
+
+func encodeArray[T DataStructure](e *Encoder, xs []T) {
+	if !e.count(len(xs), xs == nil) {
+		return
+	}
+	for _, x := range xs {
+		e.nestedAny(x)
+	}
+}
+
+// arrayBrokerId is encodeArray for a broker path, which each forwarded message has. It avoids the
+// calls through an interface.
+func (e *Encoder) arrayBrokerId(xs []*BrokerId) {
+	if !e.count(len(xs), xs == nil) {
+		return
+	}
+	for _, x := range xs {
+		e.nestedBrokerId(x)
 	}
 }

@@ -220,6 +220,19 @@ func (d *Decoder) count() (n int, ok bool) {
 	return n, d.err == nil
 }
 
+// decodeArray reads an array whose elements next decodes.
+func decodeArray[T any](d *Decoder, next func() T) []T {
+	n, ok := d.count()
+	if !ok {
+		return nil
+	}
+	xs := make([]T, n)
+	for i := range xs {
+		xs[i] = next()
+	}
+	return xs
+}
+
 // arrayBrokerId reads a broker path. Equal paths share one slice without spare capacity.
 func (d *Decoder) arrayBrokerId() []*BrokerId {
 	n, ok := d.count()

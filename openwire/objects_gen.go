@@ -22,17 +22,6 @@ func (d *Decoder) nestedBrokerId() *BrokerId {
 	return x
 }
 
-func (e *Encoder) nestedBrokerInfo(x *BrokerInfo) {
-	if x == nil {
-		e.flag(false)
-		return
-	}
-	if e.open(TypeBrokerInfo) {
-		x.encode(e)
-		e.depth--
-	}
-}
-
 func (d *Decoder) nestedBrokerInfo() *BrokerInfo {
 	if !d.open(TypeBrokerInfo) {
 		return nil
@@ -82,17 +71,6 @@ func (d *Decoder) nestedConsumerId() *ConsumerId {
 	return x
 }
 
-func (e *Encoder) nestedConsumerInfo(x *ConsumerInfo) {
-	if x == nil {
-		e.flag(false)
-		return
-	}
-	if e.open(TypeConsumerInfo) {
-		x.encode(e)
-		e.depth--
-	}
-}
-
 func (d *Decoder) nestedConsumerInfo() *ConsumerInfo {
 	if !d.open(TypeConsumerInfo) {
 		return nil
@@ -100,17 +78,6 @@ func (d *Decoder) nestedConsumerInfo() *ConsumerInfo {
 	x := d.bodyConsumerInfo()
 	d.depth--
 	return x
-}
-
-func (e *Encoder) nestedMessageAck(x *MessageAck) {
-	if x == nil {
-		e.flag(false)
-		return
-	}
-	if e.open(TypeMessageAck) {
-		x.encode(e)
-		e.depth--
-	}
 }
 
 func (d *Decoder) nestedMessageAck() *MessageAck {
@@ -140,17 +107,6 @@ func (d *Decoder) nestedMessageId() *MessageId {
 	x := d.bodyMessageId()
 	d.depth--
 	return x
-}
-
-func (e *Encoder) nestedNetworkBridgeFilter(x *NetworkBridgeFilter) {
-	if x == nil {
-		e.flag(false)
-		return
-	}
-	if e.open(TypeNetworkBridgeFilter) {
-		x.encode(e)
-		e.depth--
-	}
 }
 
 func (d *Decoder) nestedNetworkBridgeFilter() *NetworkBridgeFilter {
@@ -411,107 +367,14 @@ func (d *Decoder) cachedTransactionId() TransactionId {
 
 func (e *Encoder) cachedTransactionId(x TransactionId) {
 	if !e.cache {
-		e.nestedTransactionId(x)
+		e.nestedAny(x)
 		return
 	}
 	key := e.keyOf(x)
 	if at, known := e.reference(&key); !known {
-		e.nestedTransactionId(x)
+		e.nestedAny(x)
 		e.store(&key, at)
 	}
-}
-
-func (e *Encoder) arrayAny(xs []DataStructure) {
-	if !e.count(len(xs), xs == nil) {
-		return
-	}
-	for _, x := range xs {
-		e.nestedAny(x)
-	}
-}
-
-func (d *Decoder) arrayAny() []DataStructure {
-	n, ok := d.count()
-	if !ok {
-		return nil
-	}
-	xs := make([]DataStructure, n)
-	for i := range xs {
-		xs[i] = d.nestedAny()
-	}
-	return xs
-}
-
-func (e *Encoder) arrayBrokerId(xs []*BrokerId) {
-	if !e.count(len(xs), xs == nil) {
-		return
-	}
-	for _, x := range xs {
-		e.nestedBrokerId(x)
-	}
-}
-
-func (e *Encoder) arrayBrokerInfo(xs []*BrokerInfo) {
-	if !e.count(len(xs), xs == nil) {
-		return
-	}
-	for _, x := range xs {
-		e.nestedBrokerInfo(x)
-	}
-}
-
-func (d *Decoder) arrayBrokerInfo() []*BrokerInfo {
-	n, ok := d.count()
-	if !ok {
-		return nil
-	}
-	xs := make([]*BrokerInfo, n)
-	for i := range xs {
-		xs[i] = d.nestedBrokerInfo()
-	}
-	return xs
-}
-
-func (e *Encoder) arrayConsumerId(xs []*ConsumerId) {
-	if !e.count(len(xs), xs == nil) {
-		return
-	}
-	for _, x := range xs {
-		e.nestedConsumerId(x)
-	}
-}
-
-func (d *Decoder) arrayConsumerId() []*ConsumerId {
-	n, ok := d.count()
-	if !ok {
-		return nil
-	}
-	xs := make([]*ConsumerId, n)
-	for i := range xs {
-		xs[i] = d.nestedConsumerId()
-	}
-	return xs
-}
-
-func (e *Encoder) arrayConsumerInfo(xs []*ConsumerInfo) {
-	if !e.count(len(xs), xs == nil) {
-		return
-	}
-	for _, x := range xs {
-		e.nestedConsumerInfo(x)
-	}
-}
-
-func (d *Decoder) arrayConsumerInfo() []*ConsumerInfo {
-	n, ok := d.count()
-	if !ok {
-		return nil
-	}
-	xs := make([]*ConsumerInfo, n)
-	for i := range xs {
-		xs[i] = d.nestedConsumerInfo()
-	}
-	return xs
 }
 
 func (d *Decoder) bodyWireFormatInfo() *WireFormatInfo {
@@ -528,92 +391,14 @@ func (d *Decoder) bodyBrokerInfo() *BrokerInfo {
 	return x
 }
 
-func (d *Decoder) bodyConnectionInfo() *ConnectionInfo {
-	x := new(ConnectionInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodySessionInfo() *SessionInfo {
-	x := new(SessionInfo)
-	x.decode(d)
-	return x
-}
-
 func (d *Decoder) bodyConsumerInfo() *ConsumerInfo {
 	x := new(ConsumerInfo)
 	x.decode(d)
 	return x
 }
 
-func (d *Decoder) bodyProducerInfo() *ProducerInfo {
-	x := new(ProducerInfo)
-	x.decode(d)
-	return x
-}
-
 func (d *Decoder) bodyTransactionInfo() *TransactionInfo {
 	x := new(TransactionInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyDestinationInfo() *DestinationInfo {
-	x := new(DestinationInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyRemoveSubscriptionInfo() *RemoveSubscriptionInfo {
-	x := new(RemoveSubscriptionInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyKeepAliveInfo() *KeepAliveInfo {
-	x := new(KeepAliveInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyShutdownInfo() *ShutdownInfo {
-	x := new(ShutdownInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyRemoveInfo() *RemoveInfo {
-	x := new(RemoveInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyControlCommand() *ControlCommand {
-	x := new(ControlCommand)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyFlushCommand() *FlushCommand {
-	x := new(FlushCommand)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyConnectionError() *ConnectionError {
-	x := new(ConnectionError)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyConsumerControl() *ConsumerControl {
-	x := new(ConsumerControl)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyConnectionControl() *ConnectionControl {
-	x := new(ConnectionControl)
 	x.decode(d)
 	return x
 }
@@ -648,98 +433,8 @@ func (d *Decoder) bodyResponse() *Response {
 	return x
 }
 
-func (d *Decoder) bodyExceptionResponse() *ExceptionResponse {
-	x := new(ExceptionResponse)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyDataResponse() *DataResponse {
-	x := new(DataResponse)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyDataArrayResponse() *DataArrayResponse {
-	x := new(DataArrayResponse)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyIntegerResponse() *IntegerResponse {
-	x := new(IntegerResponse)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyDiscoveryEvent() *DiscoveryEvent {
-	x := new(DiscoveryEvent)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyJournalTopicAck() *JournalTopicAck {
-	x := new(JournalTopicAck)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyJournalQueueAck() *JournalQueueAck {
-	x := new(JournalQueueAck)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyJournalTrace() *JournalTrace {
-	x := new(JournalTrace)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyJournalTransaction() *JournalTransaction {
-	x := new(JournalTransaction)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodySubscriptionInfo() *SubscriptionInfo {
-	x := new(SubscriptionInfo)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyPartialCommand() *PartialCommand {
-	x := new(PartialCommand)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyLastPartialCommand() *LastPartialCommand {
-	x := new(LastPartialCommand)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyReplayCommand() *ReplayCommand {
-	x := new(ReplayCommand)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyMessageDispatchNotification() *MessageDispatchNotification {
-	x := new(MessageDispatchNotification)
-	x.decode(d)
-	return x
-}
-
 func (d *Decoder) bodyNetworkBridgeFilter() *NetworkBridgeFilter {
 	x := new(NetworkBridgeFilter)
-	x.decode(d)
-	return x
-}
-
-func (d *Decoder) bodyBrokerSubscriptionInfo() *BrokerSubscriptionInfo {
-	x := new(BrokerSubscriptionInfo)
 	x.decode(d)
 	return x
 }
@@ -794,41 +489,42 @@ func (d *Decoder) bodyBrokerId() *BrokerId {
 
 // structure decodes a structure of type t. It returns nil for an unknown type.
 func (d *Decoder) structure(t byte) structure {
+	var x structure
 	switch t {
 	case TypeWireFormatInfo:
 		return d.bodyWireFormatInfo()
 	case TypeBrokerInfo:
 		return d.bodyBrokerInfo()
 	case TypeConnectionInfo:
-		return d.bodyConnectionInfo()
+		x = new(ConnectionInfo)
 	case TypeSessionInfo:
-		return d.bodySessionInfo()
+		x = new(SessionInfo)
 	case TypeConsumerInfo:
 		return d.bodyConsumerInfo()
 	case TypeProducerInfo:
-		return d.bodyProducerInfo()
+		x = new(ProducerInfo)
 	case TypeTransactionInfo:
 		return d.bodyTransactionInfo()
 	case TypeDestinationInfo:
-		return d.bodyDestinationInfo()
+		x = new(DestinationInfo)
 	case TypeRemoveSubscriptionInfo:
-		return d.bodyRemoveSubscriptionInfo()
+		x = new(RemoveSubscriptionInfo)
 	case TypeKeepAliveInfo:
-		return d.bodyKeepAliveInfo()
+		x = new(KeepAliveInfo)
 	case TypeShutdownInfo:
-		return d.bodyShutdownInfo()
+		x = new(ShutdownInfo)
 	case TypeRemoveInfo:
-		return d.bodyRemoveInfo()
+		x = new(RemoveInfo)
 	case TypeControlCommand:
-		return d.bodyControlCommand()
+		x = new(ControlCommand)
 	case TypeFlushCommand:
-		return d.bodyFlushCommand()
+		x = new(FlushCommand)
 	case TypeConnectionError:
-		return d.bodyConnectionError()
+		x = new(ConnectionError)
 	case TypeConsumerControl:
-		return d.bodyConsumerControl()
+		x = new(ConsumerControl)
 	case TypeConnectionControl:
-		return d.bodyConnectionControl()
+		x = new(ConnectionControl)
 	case TypeProducerAck:
 		return d.bodyProducerAck()
 	case TypeMessagePull:
@@ -840,37 +536,37 @@ func (d *Decoder) structure(t byte) structure {
 	case TypeResponse:
 		return d.bodyResponse()
 	case TypeExceptionResponse:
-		return d.bodyExceptionResponse()
+		x = new(ExceptionResponse)
 	case TypeDataResponse:
-		return d.bodyDataResponse()
+		x = new(DataResponse)
 	case TypeDataArrayResponse:
-		return d.bodyDataArrayResponse()
+		x = new(DataArrayResponse)
 	case TypeIntegerResponse:
-		return d.bodyIntegerResponse()
+		x = new(IntegerResponse)
 	case TypeDiscoveryEvent:
-		return d.bodyDiscoveryEvent()
+		x = new(DiscoveryEvent)
 	case TypeJournalTopicAck:
-		return d.bodyJournalTopicAck()
+		x = new(JournalTopicAck)
 	case TypeJournalQueueAck:
-		return d.bodyJournalQueueAck()
+		x = new(JournalQueueAck)
 	case TypeJournalTrace:
-		return d.bodyJournalTrace()
+		x = new(JournalTrace)
 	case TypeJournalTransaction:
-		return d.bodyJournalTransaction()
+		x = new(JournalTransaction)
 	case TypeSubscriptionInfo:
-		return d.bodySubscriptionInfo()
+		x = new(SubscriptionInfo)
 	case TypePartialCommand:
-		return d.bodyPartialCommand()
+		x = new(PartialCommand)
 	case TypeLastPartialCommand:
-		return d.bodyLastPartialCommand()
+		x = new(LastPartialCommand)
 	case TypeReplayCommand:
-		return d.bodyReplayCommand()
+		x = new(ReplayCommand)
 	case TypeMessageDispatchNotification:
-		return d.bodyMessageDispatchNotification()
+		x = new(MessageDispatchNotification)
 	case TypeNetworkBridgeFilter:
 		return d.bodyNetworkBridgeFilter()
 	case TypeBrokerSubscriptionInfo:
-		return d.bodyBrokerSubscriptionInfo()
+		x = new(BrokerSubscriptionInfo)
 	case TypeMessageId:
 		return d.bodyMessageId()
 	case TypeLocalTransactionId:
@@ -889,11 +585,14 @@ func (d *Decoder) structure(t byte) structure {
 		return d.bodyBrokerId()
 	case TypeQueue, TypeTopic, TypeTempQueue, TypeTempTopic:
 		return d.bodyDestination(t)
+	default:
+		if isMessage(t) {
+			return d.bodyMessage(t)
+		}
+		return nil
 	}
-	if isMessage(t) {
-		return d.bodyMessage(t)
-	}
-	return nil
+	x.decode(d)
+	return x
 }
 
 // known interns the structures that the connection has used recently.

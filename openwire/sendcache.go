@@ -89,7 +89,7 @@ func (e *Encoder) keyOf(x DataStructure) cacheKey {
 	if x == nil {
 		return cacheKey{}
 	}
-	if s, ok := x.(structure); ok && s.isNil() {
+	if s, ok := x.(structure); ok && isNil(s) {
 		return cacheKey{}
 	}
 	switch x := x.(type) {

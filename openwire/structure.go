@@ -1,5 +1,7 @@
 package openwire
 
+import "reflect"
+
 // MaxVersion is the newest version of the protocol that the codec speaks; 1 is the oldest.
 const MaxVersion = 12
 
@@ -41,7 +43,12 @@ type structure interface {
 	DataStructure
 	encode(*Encoder)
 	decode(*Decoder)
-	isNil() bool
+}
+
+// isNil reports whether s holds a nil pointer.
+func isNil(s structure) bool {
+	v := reflect.ValueOf(s)
+	return v.Kind() == reflect.Pointer && v.IsNil()
 }
 
 // TypeNull is the type id of NullCommand.
@@ -55,7 +62,6 @@ func (*NullCommand) TypeID() byte { return TypeNull }
 
 func (*NullCommand) encode(*Encoder) {}
 func (*NullCommand) decode(*Decoder) {}
-func (x *NullCommand) isNil() bool   { return x == nil }
 
 // Message ack types, MessageAck.AckType.
 const (

@@ -194,8 +194,6 @@ type WireFormatInfo struct {
 // TypeID returns the structure's type id on the wire.
 func (x *WireFormatInfo) TypeID() byte { return TypeWireFormatInfo }
 
-func (x *WireFormatInfo) isNil() bool { return x == nil }
-
 // BrokerInfo is the OpenWire structure with type id 2, since version 1.
 type BrokerInfo struct {
 	BaseCommand
@@ -225,8 +223,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *BrokerInfo) TypeID() byte { return TypeBrokerInfo }
 
-func (x *BrokerInfo) isNil() bool { return x == nil }
-
 // ConnectionInfo is the OpenWire structure with type id 3, since version 1.
 type ConnectionInfo struct {
 	BaseCommand
@@ -255,8 +251,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ConnectionInfo) TypeID() byte { return TypeConnectionInfo }
 
-func (x *ConnectionInfo) isNil() bool { return x == nil }
-
 // SessionInfo is the OpenWire structure with type id 4, since version 1.
 type SessionInfo struct {
 	BaseCommand
@@ -265,8 +259,6 @@ type SessionInfo struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *SessionInfo) TypeID() byte { return TypeSessionInfo }
-
-func (x *SessionInfo) isNil() bool { return x == nil }
 
 // ConsumerInfo is the OpenWire structure with type id 5, since version 1.
 type ConsumerInfo struct {
@@ -303,8 +295,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ConsumerInfo) TypeID() byte { return TypeConsumerInfo }
 
-func (x *ConsumerInfo) isNil() bool { return x == nil }
-
 // ProducerInfo is the OpenWire structure with type id 6, since version 1.
 type ProducerInfo struct {
 	BaseCommand
@@ -318,8 +308,6 @@ type ProducerInfo struct {
 // TypeID returns the structure's type id on the wire.
 func (x *ProducerInfo) TypeID() byte { return TypeProducerInfo }
 
-func (x *ProducerInfo) isNil() bool { return x == nil }
-
 // TransactionInfo is the OpenWire structure with type id 7, since version 1.
 type TransactionInfo struct {
 	BaseCommand
@@ -330,8 +318,6 @@ type TransactionInfo struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *TransactionInfo) TypeID() byte { return TypeTransactionInfo }
-
-func (x *TransactionInfo) isNil() bool { return x == nil }
 
 // DestinationInfo is the OpenWire structure with type id 8, since version 1.
 type DestinationInfo struct {
@@ -345,8 +331,6 @@ type DestinationInfo struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *DestinationInfo) TypeID() byte { return TypeDestinationInfo }
-
-func (x *DestinationInfo) isNil() bool { return x == nil }
 
 // RemoveSubscriptionInfo is the OpenWire structure with type id 9, since version 1.
 type RemoveSubscriptionInfo struct {
@@ -366,8 +350,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *RemoveSubscriptionInfo) TypeID() byte { return TypeRemoveSubscriptionInfo }
 
-func (x *RemoveSubscriptionInfo) isNil() bool { return x == nil }
-
 // KeepAliveInfo is the OpenWire structure with type id 10, since version 1.
 type KeepAliveInfo struct {
 	BaseCommand
@@ -376,8 +358,6 @@ type KeepAliveInfo struct {
 // TypeID returns the structure's type id on the wire.
 func (x *KeepAliveInfo) TypeID() byte { return TypeKeepAliveInfo }
 
-func (x *KeepAliveInfo) isNil() bool { return x == nil }
-
 // ShutdownInfo is the OpenWire structure with type id 11, since version 1.
 type ShutdownInfo struct {
 	BaseCommand
@@ -385,8 +365,6 @@ type ShutdownInfo struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *ShutdownInfo) TypeID() byte { return TypeShutdownInfo }
-
-func (x *ShutdownInfo) isNil() bool { return x == nil }
 
 // RemoveInfo is the OpenWire structure with type id 12, since version 1.
 type RemoveInfo struct {
@@ -397,8 +375,6 @@ type RemoveInfo struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *RemoveInfo) TypeID() byte { return TypeRemoveInfo }
-
-func (x *RemoveInfo) isNil() bool { return x == nil }
 
 // ControlCommand is the OpenWire structure with type id 14, since version 1.
 type ControlCommand struct {
@@ -415,8 +391,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ControlCommand) TypeID() byte { return TypeControlCommand }
 
-func (x *ControlCommand) isNil() bool { return x == nil }
-
 // FlushCommand is the OpenWire structure with type id 15, since version 1.
 type FlushCommand struct {
 	BaseCommand
@@ -424,8 +398,6 @@ type FlushCommand struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *FlushCommand) TypeID() byte { return TypeFlushCommand }
-
-func (x *FlushCommand) isNil() bool { return x == nil }
 
 // ConnectionError is the OpenWire structure with type id 16, since version 1.
 type ConnectionError struct {
@@ -436,8 +408,6 @@ type ConnectionError struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *ConnectionError) TypeID() byte { return TypeConnectionError }
-
-func (x *ConnectionError) isNil() bool { return x == nil }
 
 // ConsumerControl is the OpenWire structure with type id 17, since version 1.
 type ConsumerControl struct {
@@ -453,8 +423,6 @@ type ConsumerControl struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *ConsumerControl) TypeID() byte { return TypeConsumerControl }
-
-func (x *ConsumerControl) isNil() bool { return x == nil }
 
 // ConnectionControl is the OpenWire structure with type id 18, since version 1.
 type ConnectionControl struct {
@@ -480,8 +448,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ConnectionControl) TypeID() byte { return TypeConnectionControl }
 
-func (x *ConnectionControl) isNil() bool { return x == nil }
-
 // ProducerAck is the OpenWire structure with type id 19, since version 3.
 type ProducerAck struct {
 	BaseCommand
@@ -491,8 +457,6 @@ type ProducerAck struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *ProducerAck) TypeID() byte { return TypeProducerAck }
-
-func (x *ProducerAck) isNil() bool { return x == nil }
 
 // MessagePull is the OpenWire structure with type id 20, since version 2.
 type MessagePull struct {
@@ -513,8 +477,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *MessagePull) TypeID() byte { return TypeMessagePull }
 
-func (x *MessagePull) isNil() bool { return x == nil }
-
 // MessageDispatch is the OpenWire structure with type id 21, since version 1.
 type MessageDispatch struct {
 	BaseCommand
@@ -526,8 +488,6 @@ type MessageDispatch struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *MessageDispatch) TypeID() byte { return TypeMessageDispatch }
-
-func (x *MessageDispatch) isNil() bool { return x == nil }
 
 // MessageAck is the OpenWire structure with type id 22, since version 1.
 type MessageAck struct {
@@ -544,8 +504,6 @@ type MessageAck struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *MessageAck) TypeID() byte { return TypeMessageAck }
-
-func (x *MessageAck) isNil() bool { return x == nil }
 
 // Message is every kind of message, types 23 to 29; Type says which.
 type Message struct {
@@ -600,8 +558,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *Message) TypeID() byte { return x.Type }
 
-func (x *Message) isNil() bool { return x == nil }
-
 // Response is the OpenWire structure with type id 30, since version 1.
 type Response struct {
 	BaseCommand
@@ -610,8 +566,6 @@ type Response struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *Response) TypeID() byte { return TypeResponse }
-
-func (x *Response) isNil() bool { return x == nil }
 
 // ExceptionResponse is the OpenWire structure with type id 31, since version 1.
 type ExceptionResponse struct {
@@ -623,8 +577,6 @@ type ExceptionResponse struct {
 // TypeID returns the structure's type id on the wire.
 func (x *ExceptionResponse) TypeID() byte { return TypeExceptionResponse }
 
-func (x *ExceptionResponse) isNil() bool { return x == nil }
-
 // DataResponse is the OpenWire structure with type id 32, since version 1.
 type DataResponse struct {
 	BaseCommand
@@ -634,8 +586,6 @@ type DataResponse struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *DataResponse) TypeID() byte { return TypeDataResponse }
-
-func (x *DataResponse) isNil() bool { return x == nil }
 
 // DataArrayResponse is the OpenWire structure with type id 33, since version 1.
 type DataArrayResponse struct {
@@ -647,8 +597,6 @@ type DataArrayResponse struct {
 // TypeID returns the structure's type id on the wire.
 func (x *DataArrayResponse) TypeID() byte { return TypeDataArrayResponse }
 
-func (x *DataArrayResponse) isNil() bool { return x == nil }
-
 // IntegerResponse is the OpenWire structure with type id 34, since version 1.
 type IntegerResponse struct {
 	BaseCommand
@@ -658,8 +606,6 @@ type IntegerResponse struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *IntegerResponse) TypeID() byte { return TypeIntegerResponse }
-
-func (x *IntegerResponse) isNil() bool { return x == nil }
 
 // DiscoveryEvent is the OpenWire structure with type id 40, since version 1.
 type DiscoveryEvent struct {
@@ -676,8 +622,6 @@ const (
 
 // TypeID returns the structure's type id on the wire.
 func (x *DiscoveryEvent) TypeID() byte { return TypeDiscoveryEvent }
-
-func (x *DiscoveryEvent) isNil() bool { return x == nil }
 
 // JournalTopicAck is the OpenWire structure with type id 50, since version 1.
 type JournalTopicAck struct {
@@ -699,8 +643,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *JournalTopicAck) TypeID() byte { return TypeJournalTopicAck }
 
-func (x *JournalTopicAck) isNil() bool { return x == nil }
-
 // JournalQueueAck is the OpenWire structure with type id 52, since version 1.
 type JournalQueueAck struct {
 	Destination *Destination
@@ -709,8 +651,6 @@ type JournalQueueAck struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *JournalQueueAck) TypeID() byte { return TypeJournalQueueAck }
-
-func (x *JournalQueueAck) isNil() bool { return x == nil }
 
 // JournalTrace is the OpenWire structure with type id 53, since version 1.
 type JournalTrace struct {
@@ -726,8 +666,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *JournalTrace) TypeID() byte { return TypeJournalTrace }
 
-func (x *JournalTrace) isNil() bool { return x == nil }
-
 // JournalTransaction is the OpenWire structure with type id 54, since version 1.
 type JournalTransaction struct {
 	TransactionID TransactionId
@@ -737,8 +675,6 @@ type JournalTransaction struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *JournalTransaction) TypeID() byte { return TypeJournalTransaction }
-
-func (x *JournalTransaction) isNil() bool { return x == nil }
 
 // SubscriptionInfo is the OpenWire structure with type id 55, since version 1.
 type SubscriptionInfo struct {
@@ -761,8 +697,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *SubscriptionInfo) TypeID() byte { return TypeSubscriptionInfo }
 
-func (x *SubscriptionInfo) isNil() bool { return x == nil }
-
 // PartialCommand is the OpenWire structure with type id 60, since version 1.
 type PartialCommand struct {
 	CommandID int32
@@ -771,8 +705,6 @@ type PartialCommand struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *PartialCommand) TypeID() byte { return TypePartialCommand }
-
-func (x *PartialCommand) isNil() bool { return x == nil }
 
 // LastPartialCommand is the OpenWire structure with type id 61, since version 1.
 type LastPartialCommand struct {
@@ -783,8 +715,6 @@ type LastPartialCommand struct {
 // TypeID returns the structure's type id on the wire.
 func (x *LastPartialCommand) TypeID() byte { return TypeLastPartialCommand }
 
-func (x *LastPartialCommand) isNil() bool { return x == nil }
-
 // ReplayCommand is the OpenWire structure with type id 65, since version 1.
 type ReplayCommand struct {
 	BaseCommand
@@ -794,8 +724,6 @@ type ReplayCommand struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *ReplayCommand) TypeID() byte { return TypeReplayCommand }
-
-func (x *ReplayCommand) isNil() bool { return x == nil }
 
 // MessageDispatchNotification is the OpenWire structure with type id 90, since version 1.
 type MessageDispatchNotification struct {
@@ -809,8 +737,6 @@ type MessageDispatchNotification struct {
 // TypeID returns the structure's type id on the wire.
 func (x *MessageDispatchNotification) TypeID() byte { return TypeMessageDispatchNotification }
 
-func (x *MessageDispatchNotification) isNil() bool { return x == nil }
-
 // NetworkBridgeFilter is the OpenWire structure with type id 91, since version 1.
 type NetworkBridgeFilter struct {
 	NetworkTTL      int32 // up to version 9
@@ -821,8 +747,6 @@ type NetworkBridgeFilter struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *NetworkBridgeFilter) TypeID() byte { return TypeNetworkBridgeFilter }
-
-func (x *NetworkBridgeFilter) isNil() bool { return x == nil }
 
 // BrokerSubscriptionInfo is the OpenWire structure with type id 92, since version 12.
 type BrokerSubscriptionInfo struct {
@@ -841,8 +765,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *BrokerSubscriptionInfo) TypeID() byte { return TypeBrokerSubscriptionInfo }
 
-func (x *BrokerSubscriptionInfo) isNil() bool { return x == nil }
-
 // Destination is a queue or topic, temporary or not, types 100 to 103; Type says which.
 type Destination struct {
 	Type         byte
@@ -857,8 +779,6 @@ const (
 
 // TypeID returns the structure's type id on the wire.
 func (x *Destination) TypeID() byte { return x.Type }
-
-func (x *Destination) isNil() bool { return x == nil }
 
 // MessageId is the OpenWire structure with type id 110, since version 1.
 type MessageId struct {
@@ -877,8 +797,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *MessageId) TypeID() byte { return TypeMessageId }
 
-func (x *MessageId) isNil() bool { return x == nil }
-
 // LocalTransactionId is the OpenWire structure with type id 111, since version 1.
 type LocalTransactionId struct {
 	Value        int64
@@ -887,8 +805,6 @@ type LocalTransactionId struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *LocalTransactionId) TypeID() byte { return TypeLocalTransactionId }
-
-func (x *LocalTransactionId) isNil() bool { return x == nil }
 
 // XATransactionId is the OpenWire structure with type id 112, since version 1.
 type XATransactionId struct {
@@ -899,8 +815,6 @@ type XATransactionId struct {
 
 // TypeID returns the structure's type id on the wire.
 func (x *XATransactionId) TypeID() byte { return TypeXATransactionId }
-
-func (x *XATransactionId) isNil() bool { return x == nil }
 
 // ConnectionId is the OpenWire structure with type id 120, since version 1.
 type ConnectionId struct {
@@ -916,8 +830,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ConnectionId) TypeID() byte { return TypeConnectionId }
 
-func (x *ConnectionId) isNil() bool { return x == nil }
-
 // SessionId is the OpenWire structure with type id 121, since version 1.
 type SessionId struct {
 	ConnectionID string
@@ -932,8 +844,6 @@ const (
 
 // TypeID returns the structure's type id on the wire.
 func (x *SessionId) TypeID() byte { return TypeSessionId }
-
-func (x *SessionId) isNil() bool { return x == nil }
 
 // ConsumerId is the OpenWire structure with type id 122, since version 1.
 type ConsumerId struct {
@@ -951,8 +861,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ConsumerId) TypeID() byte { return TypeConsumerId }
 
-func (x *ConsumerId) isNil() bool { return x == nil }
-
 // ProducerId is the OpenWire structure with type id 123, since version 1.
 type ProducerId struct {
 	ConnectionID string
@@ -969,8 +877,6 @@ const (
 // TypeID returns the structure's type id on the wire.
 func (x *ProducerId) TypeID() byte { return TypeProducerId }
 
-func (x *ProducerId) isNil() bool { return x == nil }
-
 // BrokerId is the OpenWire structure with type id 124, since version 1.
 type BrokerId struct {
 	Value string
@@ -984,5 +890,3 @@ const (
 
 // TypeID returns the structure's type id on the wire.
 func (x *BrokerId) TypeID() byte { return TypeBrokerId }
-
-func (x *BrokerId) isNil() bool { return x == nil }

@@ -43,7 +43,7 @@ type printer struct{ bytes.Buffer }
 
 func (p *printer) f(format string, args ...any) { fmt.Fprintf(&p.Buffer, format, args...) }
 
-// writeTypes writes the type ids, the structs and their small methods.
+// writeTypes writes the type ids, the structs and their TypeID methods.
 func writeTypes(p *printer, all []structure, spec Spec) {
 	p.f("// The type ids of the concrete structures.\nconst (\n")
 	for _, t := range spec.Types {
@@ -113,7 +113,6 @@ func writeStruct(p *printer, s structure) {
 	}
 	p.f("// TypeID returns the structure's type id on the wire.\n")
 	p.f("func (x *%s) TypeID() byte { return %s }\n\n", s.name, id)
-	p.f("func (x *%s) isNil() bool { return x == nil }\n\n", s.name)
 }
 
 // own returns the fields that are not in the embedded BaseCommand.
@@ -205,12 +204,15 @@ func encodeStatement(f field) string {
 	case "throwable":
 		return fmt.Sprintf("e.throwable(x.%s)", f.goName)
 	case "objectArray":
-		return fmt.Sprintf("e.array%s(x.%s)", element(f.ObjectType), f.goName)
+		if element(f.ObjectType) == "BrokerId" {
+			return fmt.Sprintf("e.arrayBrokerId(x.%s)", f.goName)
+		}
+		return fmt.Sprintf("encodeArray(e, x.%s)", f.goName)
 	}
 	if f.Cached {
 		return fmt.Sprintf("e.cached%s(x.%s)", element(f.ObjectType), f.goName)
 	}
-	return fmt.Sprintf("e.nested%s(x.%s)", element(f.ObjectType), f.goName)
+	return fmt.Sprintf("e.nested%s(x.%s)", encoderOf(element(f.ObjectType)), f.goName)
 }
 
 // interned are the strings that repeat from message to message on a connection.
@@ -263,7 +265,10 @@ func decodeStatement(f field) string {
 	case "throwable":
 		call = "throwable()"
 	case "objectArray":
-		call = fmt.Sprintf("array%s()", element(f.ObjectType))
+		if name := element(f.ObjectType); name != "BrokerId" {
+			return fmt.Sprintf("x.%s = decodeArray(d, d.nested%s)", f.goName, name)
+		}
+		call = "arrayBrokerId()"
 	case "object":
 		call = fmt.Sprintf("nested%s()", element(f.ObjectType))
 		if f.Cached {

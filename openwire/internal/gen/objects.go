@@ -14,18 +14,21 @@ var manyTypes = []string{"Any", "TransactionId", "Destination", "Message"}
 var shared = []string{"BrokerId", "ConnectionId", "SessionId", "ConsumerId", "ProducerId",
 	"LocalTransactionId", "Destination"}
 
-// writeObjects writes the functions for fields that hold structures: nested, cached and array.
+// direct are the structures that are decoded without a call through an interface, because a
+// connection may carry one for each message.
+var direct = []string{"MessageDispatch", "MessagePull", "ProducerAck", "Response",
+	"TransactionInfo", "XATransactionId"}
+
+// writeObjects writes the functions for fields that hold structures, nested or cached.
 func writeObjects(p *printer, all []structure, _ Spec) {
-	nested, cached, array := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	nested, cached := map[string]bool{}, map[string]bool{}
 	for _, s := range all {
 		for _, f := range s.fields {
 			name := element(f.ObjectType)
 			switch {
-			case f.Wire == "objectArray":
-				array[name], nested[name] = true, true
 			case f.Wire == "object" && f.Cached:
 				cached[name], nested[name] = true, true
-			case f.Wire == "object":
+			case f.Wire == "object", f.Wire == "objectArray":
 				nested[name] = true
 			}
 		}
@@ -38,14 +41,21 @@ func writeObjects(p *printer, all []structure, _ Spec) {
 	for _, name := range slices.Sorted(maps.Keys(cached)) {
 		writeCached(p, name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(array)) {
-		writeArray(p, name)
+	writeBodies(p, all, nested)
+}
+
+// encoderOf returns the suffix of the Encoder's nested function for a field type. Only messages and
+// their ids and destinations are frequent enough for a function of their own.
+func encoderOf(name string) string {
+	if name == "Message" || name == "MessageId" || slices.Contains(shared, name) {
+		return name
 	}
-	writeBodies(p, all)
+	return "Any"
 }
 
 func writeNested(p *printer, name string) {
-	p.f(`func (e *Encoder) nested%[1]s(x *%[1]s) {
+	if encoderOf(name) == name {
+		p.f(`func (e *Encoder) nested%[1]s(x *%[1]s) {
 	if x == nil {
 		e.flag(false)
 		return
@@ -56,7 +66,9 @@ func writeNested(p *printer, name string) {
 	}
 }
 
-func (d *Decoder) nested%[1]s() *%[1]s {
+`, name, typeConst(name))
+	}
+	p.f(`func (d *Decoder) nested%[1]s() *%[1]s {
 	if !d.open(%[2]s) {
 		return nil
 	}
@@ -80,52 +92,24 @@ func writeCached(p *printer, name string) {
 		p.f("\tif !ok {\n\t\td.wrongKind(x.TypeID(), %q)\n\t}\n\treturn v\n}\n\n", name)
 	}
 	p.f("func (e *Encoder) cached%s(x %s) {\n", name, goType)
-	p.f("\tif !e.cache {\n\t\te.nested%s(x)\n\t\treturn\n\t}\n", name)
+	p.f("\tif !e.cache {\n\t\te.nested%s(x)\n\t\treturn\n\t}\n", encoderOf(name))
 	if strings.HasPrefix(goType, "*") {
 		p.f("\tvar key cacheKey\n\tif x != nil {\n\t\tkey = x.cacheKey()\n\t}\n")
 	} else {
 		p.f("\tkey := e.keyOf(x)\n")
 	}
 	p.f("\tif at, known := e.reference(&key); !known {\n")
-	p.f("\t\te.nested%s(x)\n\t\te.store(&key, at)\n\t}\n}\n\n", name)
+	p.f("\t\te.nested%s(x)\n\t\te.store(&key, at)\n\t}\n}\n\n", encoderOf(name))
 }
 
-func writeArray(p *printer, name string) {
-	goType := objectType(name)
-	if name == "Any" {
-		goType = "DataStructure"
-	}
-	p.f(`func (e *Encoder) array%[1]s(xs []%[2]s) {
-	if !e.count(len(xs), xs == nil) {
-		return
-	}
-	for _, x := range xs {
-		e.nested%[1]s(x)
-	}
-}
 
-`, name, goType)
-	if name == "BrokerId" {
-		return // decoded by hand, so that equal broker paths share a slice
+// writeBodies writes the switch that decodes any structure after its type byte, and a function for
+// each structure that needs its own. nested has the structures that are the type of a field.
+func writeBodies(p *printer, all []structure, nested map[string]bool) {
+	hasBody := func(s structure) bool {
+		return s.aware || nested[s.name] || slices.Contains(shared, s.name) ||
+			slices.Contains(direct, s.name)
 	}
-	p.f(`func (d *Decoder) array%[1]s() []%[2]s {
-	n, ok := d.count()
-	if !ok {
-		return nil
-	}
-	xs := make([]%[2]s, n)
-	for i := range xs {
-		xs[i] = d.nested%[1]s()
-	}
-	return xs
-}
-
-`, name, goType)
-}
-
-// writeBodies writes, for each structure, the function that decodes it after its type byte, and the
-// switch over all types.
-func writeBodies(p *printer, all []structure) {
 	for _, s := range all {
 		switch {
 		case s.name == "Message" || s.name == "MessageId":
@@ -137,7 +121,7 @@ func writeBodies(p *printer, all []structure) {
 			p.f("func (d *Decoder) body%[1]s() *%[1]s {\n\tvar x %[1]s\n", s.name)
 			pool := strings.ToLower(s.name[:1]) + s.name[1:]
 			p.f("\tx.decode(d)\n\treturn d.known.%s.share(&x)\n}\n\n", pool)
-		default:
+		case hasBody(s):
 			p.f("func (d *Decoder) body%[1]s() *%[1]s {\n\tx := new(%[1]s)\n", s.name)
 			if s.aware {
 				p.f("\touter := d.enter(%s)\n\tx.decode(d)\n\td.leave(outer)\n", typeConst(s.name))
@@ -148,17 +132,20 @@ func writeBodies(p *printer, all []structure) {
 		}
 	}
 	p.f("// structure decodes a structure of type t. It returns nil for an unknown type.\n")
-	p.f("func (d *Decoder) structure(t byte) structure {\n\tswitch t {\n")
+	p.f("func (d *Decoder) structure(t byte) structure {\n\tvar x structure\n\tswitch t {\n")
 	for _, s := range all {
-		switch s.name {
-		case "Message", "Destination":
-		default:
+		switch {
+		case s.name == "Message" || s.name == "Destination":
+		case hasBody(s):
 			p.f("\tcase %s:\n\t\treturn d.body%s()\n", typeConst(s.name), s.name)
+		default:
+			p.f("\tcase %s:\n\t\tx = new(%s)\n", typeConst(s.name), s.name)
 		}
 	}
 	p.f("\tcase TypeQueue, TypeTopic, TypeTempQueue, TypeTempTopic:\n")
-	p.f("\t\treturn d.bodyDestination(t)\n\t}\n")
-	p.f("\tif isMessage(t) {\n\t\treturn d.bodyMessage(t)\n\t}\n\treturn nil\n}\n\n")
+	p.f("\t\treturn d.bodyDestination(t)\n\tdefault:\n")
+	p.f("\t\tif isMessage(t) {\n\t\t\treturn d.bodyMessage(t)\n\t\t}\n\t\treturn nil\n\t}\n")
+	p.f("\tx.decode(d)\n\treturn x\n}\n\n")
 	p.f("// known interns the structures that the connection has used recently.\n")
 	p.f("type known struct {\n")
 	for _, name := range shared {
