@@ -54,17 +54,17 @@ func (h *testBroker) expectSmallIndex(name message.Destination) {
 func TestADeepBacklogOfGroupsIsNeitherIndexedNorReadWhole(t *testing.T) {
 	const depth = 3 * maxIndexedMessages
 	for _, c := range []struct {
-		name      string
-		groups    int64
-		hasStamps bool
+		name          string
+		groups        int64
+		hasOrderTimes bool
 	}{
 		{"ten groups", 10, true},
 		{"a group for each message", depth, true},
-		{"stored without stamps", 10, false},
+		{"stored without order times", 10, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := startWithGroups(t, depth, c.groups, func(o *Options) { o.RoamingClients = c.hasStamps })
-			if c.hasStamps {
+			h := startWithGroups(t, depth, c.groups, func(o *Options) { o.RoamingClients = c.hasOrderTimes })
+			if c.hasOrderTimes {
 				h.expectSmallIndex(queueQ)
 			}
 			h = startBrokerAt(t, h.Now, h.disk, roamingWithLittleMemory)

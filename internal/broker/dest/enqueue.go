@@ -17,7 +17,7 @@ func (d *Destination) Put(m *message.Message, w journal.Waiter) {
 	if d.ExpireOnArrival(m, w) || d.r.handle(Target{d, m}) {
 		return
 	}
-	d.stamp(m, w)
+	d.setOrderTime(m, w)
 	if d.Queue == nil {
 		d.storeForDurables(m, Deposit{Waiter: w})
 		d.publish(m)
@@ -274,7 +274,7 @@ func (s *Staged) Put(t Target) {
 	if d.ExpireOnArrival(m, nil) {
 		return
 	}
-	d.stamp(m, nil)
+	d.setOrderTime(m, nil)
 	if d.Queue == nil || s.r.handlerFor(t) != nil {
 		s.later = append(s.later, t)
 		d.Pin()

@@ -13,9 +13,9 @@ import (
 
 // MessageGroups is implemented by package network/groups. It hears only of plain queues.
 type MessageGroups interface {
-	// Stamp is called before a message is added. isForward means that it comes from the same queue on
-	// another broker.
-	Stamp(d *Destination, m *message.Message, isForward bool)
+	// SetOrderTime is called before a message is added. isForward means that it comes from the same
+	// queue on another broker.
+	SetOrderTime(d *Destination, m *message.Message, isForward bool)
 	// Added is called afterwards, if the queue has a queue.Order.
 	Added(d *Destination, e *queue.Entry)
 	// Deepened is called in place of Added for a queue without one, if the broker has roamingClients
@@ -122,21 +122,21 @@ func (r *Registry) PrepareStop() (isReady bool) { return r.hooks.MessageGroups.P
 // queues with a networkGroupStopWait. It calls done when they have answered, or at once.
 func (r *Registry) AnnounceStop(done func()) { r.hooks.MessageGroups.AnnounceStop(done) }
 
-// stamp gives a new message its order time; see package network/groups. w may be nil.
-func (d *Destination) stamp(m *message.Message, w journal.Waiter) {
-	hasStamp := m.Arrival >= network.MinOrderTime
+// setOrderTime gives a new message its order time; see package network/groups. w may be nil.
+func (d *Destination) setOrderTime(m *message.Message, w journal.Waiter) {
+	hasOrderTime := m.Arrival >= network.MinOrderTime
 	if !d.ordersGroups() {
-		if hasStamp { // a topic has another use for the field
+		if hasOrderTime { // a topic has another use for the field
 			m.Arrival = 0
 		}
 		return
 	}
 	isForward := false
-	if hasStamp {
+	if hasOrderTime {
 		send, isSend := w.(Forward)
 		isForward = isSend && send.IsForwardTo(d.Name)
 	}
-	d.r.hooks.MessageGroups.Stamp(d, m, isForward)
+	d.r.hooks.MessageGroups.SetOrderTime(d, m, isForward)
 }
 
 func (d *Destination) ordersGroups() bool { return d.IsPlainQueue() && d.Durable == nil }

@@ -44,20 +44,20 @@ type Order interface {
 
 // Place is the position of an entry in an Order.
 type Place struct {
-	Group uint64 // identifies its message group; 0 if it has none
-	Stamp int64  // lower is earlier
-	Seq   uint64
+	Group     uint64 // identifies its message group; 0 if it has none
+	OrderTime int64  // lower is earlier
+	Seq       uint64
 }
 
 // Band returns the band of the entry's priority.
 func (p Place) Band() int { return message.BandOf(p.Seq) }
 
-// Compare orders places by priority and then by stamp, whatever their groups.
+// Compare orders places by priority and then by order time, whatever their groups.
 func (p Place) Compare(other Place) int {
 	if band, otherBand := p.Band(), other.Band(); band != otherBand {
 		return band - otherBand
 	}
-	return cmp.Or(cmp.Compare(p.Stamp, other.Stamp), cmp.Compare(p.Seq, other.Seq))
+	return cmp.Or(cmp.Compare(p.OrderTime, other.OrderTime), cmp.Compare(p.Seq, other.Seq))
 }
 
 // Lookahead is how many entries a cursor defers before it stops to wait for an answer. It goes on

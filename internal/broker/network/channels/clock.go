@@ -15,7 +15,7 @@ const (
 	microsPerSecond = 1_000_000
 	microsPerYear   = 365 * 24 * 3600 * microsPerSecond
 	// MaxLead is how far the clock follows a peer beyond this broker's wall clock. It allows for a
-	// machine that starts in 1970, and keeps the stamps from overflowing.
+	// machine that starts in 1970, and keeps the times from overflowing.
 	MaxLead = 100 * microsPerYear
 	// A tick that any user may have sent must be within a year of the wall clock, or within maxStep of
 	// this broker's ticks.

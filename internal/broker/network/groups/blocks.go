@@ -122,7 +122,7 @@ func (o *order) blockAt(seq uint64) *block {
 // EarliestFrom implements queue.Order.
 func (o *order) EarliestFrom(seq uint64) (earliest queue.Place, to uint64) {
 	if b := o.blockAt(seq); b != nil {
-		return queue.Place{Stamp: b.Oldest, Seq: seq}, b.To
+		return queue.Place{OrderTime: b.Oldest, Seq: seq}, b.To
 	}
 	return earliest, seq
 }
@@ -157,7 +157,7 @@ func (o *order) oldestBlock(k key, band int) *block {
 
 // blockBefore returns an unread block that may have p, or an earlier message of its group, or nil.
 func (o *order) blockBefore(p queue.Place) *block {
-	if b := o.oldestBlock(p.Group, p.Band()); b != nil && b.Oldest <= p.Stamp {
+	if b := o.oldestBlock(p.Group, p.Band()); b != nil && b.Oldest <= p.OrderTime {
 		return b
 	}
 	if b := o.blockAt(p.Seq); b != nil && b.mayHave(p.Group) {
@@ -206,7 +206,7 @@ func (o *order) hasLeft(p queue.Place) bool {
 func spanOf(from, to uint64, entries []queue.Place) journal.Span {
 	s := journal.Span{From: from, To: to, Oldest: never}
 	for _, p := range entries {
-		s.Oldest = min(s.Oldest, p.Stamp)
+		s.Oldest = min(s.Oldest, p.OrderTime)
 	}
 	return s
 }
@@ -253,7 +253,7 @@ func (o *order) leaveOut(b *block, entries []queue.Place) {
 func (o *order) groupsNeededFrom(b *block) map[key]bool {
 	isNeeded := map[key]bool{}
 	note := func(p queue.Place) {
-		if p.Band() == b.band() && p.Stamp >= b.Oldest {
+		if p.Band() == b.band() && p.OrderTime >= b.Oldest {
 			isNeeded[p.Group] = true
 		}
 	}
@@ -268,7 +268,7 @@ func (o *order) groupsNeededFrom(b *block) map[key]bool {
 func (o *order) readAhead() {
 	o.requests = slices.DeleteFunc(o.requests, func(p queue.Place) bool {
 		b := o.reportedBlock(p.Group, p.Band())
-		return b == nil || b.Oldest > p.Stamp
+		return b == nil || b.Oldest > p.OrderTime
 	})
 	if len(o.requests) > 0 {
 		o.read(o.oldestBlock(o.requests[0].Group, o.requests[0].Band()))

@@ -87,7 +87,7 @@ func (o *order) want(k key) {
 func (o *order) askForDeferred(p queue.Place) {
 	o.groupOf(p.Group)
 	isCovered := slices.ContainsFunc(o.running, func(c *census) bool {
-		return c.covers(p.Group, p.Stamp)
+		return c.covers(p.Group, p.OrderTime)
 	})
 	if !isCovered { // the end of that census offers the entry again
 		o.forDeferred = true
@@ -131,7 +131,7 @@ func (o *order) recheckAll() {
 		if o.dest.Gone || g == nil || !o.hasQueued(k) {
 			continue
 		}
-		awaitsAbsent := o.waitForAbsent(g, queue.Place{Group: k, Stamp: never}, true).cause != noWait
+		awaitsAbsent := o.waitForAbsent(g, queue.Place{Group: k, OrderTime: never}, true).cause != noWait
 		if owner := o.ownerOf(g, nil); (owner != "" && owner != o.self()) || awaitsAbsent {
 			o.ask(k)
 			o.recheck(k)

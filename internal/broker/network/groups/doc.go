@@ -17,7 +17,7 @@
 // # Order times and censuses
 //
 // A message gets its order time from its first broker's logical clock (clock.go), and keeps it, in
-// Message.Arrival and queue.Place.Stamp. Within each band, a group is ordered by these times.
+// Message.Arrival and queue.Place.OrderTime. Within each band, a group is ordered by these times.
 //
 // In a census, a broker asks the others that have a part in the queue (parties.go) about some
 // groups: does one of your consumers have it, and which is your oldest message of it? The question

@@ -67,7 +67,7 @@ func (o *order) awaitsForward(f dest.BlockedForward) bool {
 		}
 		// Beyond that allowance, a message enters only if a census has named it as its broker's oldest,
 		// and if it is earlier than the message at which the subscriber waits.
-		if m.Arrival < p.Stamp && o.keyOf(m) == p.Group && o.isSighted(p.Group, m.Arrival) {
+		if m.Arrival < p.OrderTime && o.keyOf(m) == p.Group && o.isSighted(p.Group, m.Arrival) {
 			return true
 		}
 	}
@@ -77,7 +77,7 @@ func (o *order) awaitsForward(f dest.BlockedForward) bool {
 // hasForwardedLater reports whether a bridge has taken a later message of the same group.
 func (o *order) hasForwardedLater(m *message.Message) bool {
 	for band := range o.dest.Queue.Bands() {
-		p := queue.Place{Group: o.keyOf(m), Stamp: m.Arrival, Seq: message.BandStart(band)}
+		p := queue.Place{Group: o.keyOf(m), OrderTime: m.Arrival, Seq: message.BandStart(band)}
 		for range after(o.forwards, p) {
 			return true
 		}
@@ -93,7 +93,7 @@ func (o *order) relaysEarlierFrom(g *group, p queue.Place) message.BrokerID {
 		return ""
 	}
 	for i := range g.sightings {
-		if s := &g.sightings[i]; s.Via == o.self() && !s.IsPaused && s.oldest(p.Band()) < p.Stamp {
+		if s := &g.sightings[i]; s.Via == o.self() && !s.IsPaused && s.oldest(p.Band()) < p.OrderTime {
 			return s.Broker
 		}
 	}
@@ -111,7 +111,7 @@ func (o *order) isSighted(k key, oldest orderTime) bool {
 // countExcess counts a new entry against its peer's allowance, if Admits has let it in.
 func (o *order) countExcess(p queue.Place) {
 	x := o.entering
-	if x.time != p.Stamp {
+	if x.time != p.OrderTime {
 		return
 	}
 	if o.admitted == nil {
@@ -126,8 +126,8 @@ func (o *order) countExcess(p queue.Place) {
 
 // uncountExcess frees the allowance of an entry that leaves the queue.
 func (o *order) uncountExcess(p queue.Place) {
-	if x, isAdmitted := o.admitted[p.Stamp]; isAdmitted {
-		delete(o.admitted, p.Stamp)
+	if x, isAdmitted := o.admitted[p.OrderTime]; isAdmitted {
+		delete(o.admitted, p.OrderTime)
 		o.bytesOf[x.peer] -= x.bytes
 	}
 }

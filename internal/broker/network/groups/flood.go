@@ -295,7 +295,7 @@ func (t *Table) recordDeparture(o *order, e *queue.Entry, p queue.Place) {
 		if v.question != nil && carrier != nil && carrier.Peer == v.question.Asker {
 			continue // the asker reports last
 		}
-		v.hadLeftovers = v.hadLeftovers || p.Stamp < o.changedAt
+		v.hadLeftovers = v.hadLeftovers || p.OrderTime < o.changedAt
 		if v.question != nil {
 			if _, isAsked := slices.BinarySearch(v.question.Groups, p.Group); !isAsked {
 				continue

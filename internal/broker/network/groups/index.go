@@ -140,7 +140,7 @@ func (o *order) loaded(e *queue.Entry) {
 // enterStored indexes an entry that may be in the index already, or may have left the queue.
 func (o *order) enterStored(e *queue.Entry) {
 	if p := o.PlaceOf(e); p.Group != noGroup && o.isIndexed(e) && !o.hasLeft(p) {
-		o.t.clock.observe(p.Stamp, true)
+		o.t.clock.observe(p.OrderTime, true)
 		o.enter(e, p)
 		if stateOf(e) == forwarded {
 			o.forwards.ReplaceOrInsert(p, struct{}{})
@@ -152,7 +152,7 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 	if _, _, had := o.places.ReplaceOrInsert(p, struct{}{}); had {
 		return
 	}
-	if p.Stamp < o.changedAt {
+	if p.OrderTime < o.changedAt {
 		o.leftovers++
 	}
 	o.rewindSkips(p)
@@ -182,7 +182,7 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 
 func (o *order) leave(p queue.Place) (had bool) {
 	o.forwards.Delete(p)
-	if _, _, had = o.places.Delete(p); had && p.Stamp < o.changedAt {
+	if _, _, had = o.places.Delete(p); had && p.OrderTime < o.changedAt {
 		o.leftovers--
 	}
 	if o.places.Len() > 0 && o.dest.Queue.Len() == 0 { // the store has lost the others
@@ -201,7 +201,7 @@ func (o *order) hasLeftovers() bool {
 
 // startOf returns a place before all entries of a group in a band.
 func startOf(k key, band int) queue.Place {
-	return queue.Place{Group: k, Stamp: math.MinInt64, Seq: message.BandStart(band)}
+	return queue.Place{Group: k, OrderTime: math.MinInt64, Seq: message.BandStart(band)}
 }
 
 func areComparable(a, b queue.Place) bool { return a.Group == b.Group && a.Band() == b.Band() }

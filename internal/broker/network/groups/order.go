@@ -154,9 +154,9 @@ func (o *order) PlaceOf(e *queue.Entry) queue.Place {
 	if o.lastPlace.Seq == e.Seq {
 		return o.lastPlace
 	}
-	p := queue.Place{Group: o.keyOf(e.Message), Stamp: e.Message.Arrival, Seq: e.Seq}
-	if p.Stamp < network.MinOrderTime {
-		p.Stamp = o.t.clock.timeOf(int64(message.Position(e.Seq)))
+	p := queue.Place{Group: o.keyOf(e.Message), OrderTime: e.Message.Arrival, Seq: e.Seq}
+	if p.OrderTime < network.MinOrderTime {
+		p.OrderTime = o.t.clock.timeOf(int64(message.Position(e.Seq)))
 	}
 	o.lastPlace = p
 	return p
@@ -225,14 +225,14 @@ func (o *order) added(e *queue.Entry) {
 		gap := now - max(g.began, g.sentAt)
 		g.sentAt = now
 		switch {
-		case gap > 2*recheckPause && o.oldestQueued(p.Group) >= p.Stamp:
+		case gap > 2*recheckPause && o.oldestQueued(p.Group) >= p.OrderTime:
 			g.askedAt = 0
 		case now-g.began > recheckPause:
 			o.ask(p.Group)
 		}
 	}
 	// If a message from a paused queue arrives, that queue has been resumed.
-	if _, paused := g.oldestPaused(); paused == p.Stamp || o.needsCensus(g, e, owner) {
+	if _, paused := g.oldestPaused(); paused == p.OrderTime || o.needsCensus(g, e, owner) {
 		o.ask(p.Group)
 	}
 }
@@ -264,7 +264,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 		o.noteForward(g, e, c, owner)
 	} else {
 		g.id = e.Message.GroupID
-		g.lastTaken = p.Stamp
+		g.lastTaken = p.OrderTime
 		if g.next == o.self() {
 			g.next = ""
 		}

@@ -93,7 +93,7 @@ func (s *sighting) add(p queue.Place) {
 	for len(s.Oldest) <= p.Band() {
 		s.Oldest = append(s.Oldest, 0)
 	}
-	s.Oldest[p.Band()] = min(s.oldest(p.Band()), p.Stamp)
+	s.Oldest[p.Band()] = min(s.oldest(p.Band()), p.OrderTime)
 }
 
 func (g *group) sightingOn(broker message.BrokerID) *sighting {
@@ -174,7 +174,7 @@ func (o *order) hearStalls(q *question) {
 		for band := range o.dest.Queue.Bands() {
 			if len(o.requests) < maxAsked && o.reportedBlock(k, band) != nil {
 				o.requests = append(o.requests,
-					queue.Place{Group: k, Stamp: before, Seq: message.BandStart(band)})
+					queue.Place{Group: k, OrderTime: before, Seq: message.BandStart(band)})
 			}
 		}
 	}
@@ -253,7 +253,7 @@ func (o *order) sightForwards(s *sighting, by asker, asked []message.BrokerID) {
 }
 
 func (o *order) sight(s *sighting, by asker, p queue.Place, e *queue.Entry) {
-	if p.Stamp < s.first() {
+	if p.OrderTime < s.first() {
 		s.Next = o.nextOf(p.Group, e)
 		s.IsCrossing = o.isCrossing(e, s.Next)
 		s.IsUnselected = !by.mayWantAll && s.Next != by.broker && !o.mayGoTo(by.broker, e)
@@ -315,7 +315,7 @@ func (o *order) sightOthers(s *sighting, by asker) {
 		s.HasUnwanted = s.HasUnwanted || passedAny
 		if found {
 			o.sight(s, by, p, q.InMemory(p.Seq))
-			s.Stopped = cmp.Or(s.Stopped, o.stoppedBefore(s.Group, p.Stamp))
+			s.Stopped = cmp.Or(s.Stopped, o.stoppedBefore(s.Group, p.OrderTime))
 			s.IsPaused = q.Suspended() || s.Stopped != ""
 		}
 		b := o.reportedBlock(s.Group, band)
@@ -326,7 +326,7 @@ func (o *order) sightOthers(s *sighting, by asker) {
 			s.Next = o.ownerOf(o.groups[s.Group], nil)
 			s.IsUnselected = false
 		}
-		s.add(queue.Place{Stamp: b.Oldest, Seq: b.From})
+		s.add(queue.Place{OrderTime: b.Oldest, Seq: b.From})
 		s.IsUnread = true
 		s.IsPaused = false // the asker waits until this broker knows which message is paused
 	}
@@ -356,7 +356,7 @@ func (o *order) reportedBlock(k key, band int) *block {
 		return nil
 	}
 	p, found, _ := o.firstWanted(search{start: startOf(k, band), except: holder})
-	if found && p.Stamp <= b.Oldest {
+	if found && p.OrderTime <= b.Oldest {
 		return nil
 	}
 	return b

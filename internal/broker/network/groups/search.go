@@ -76,8 +76,8 @@ func (o *order) addSkip(x search, to queue.Place) {
 func (o *order) rewindSkips(p queue.Place) {
 	skips := o.skips[startOf(p.Group, p.Band())]
 	for x, to := range skips {
-		if p.Stamp <= to.Stamp {
-			skips[x] = queue.Place{Group: p.Group, Stamp: p.Stamp - 1, Seq: p.Seq}
+		if p.OrderTime <= to.OrderTime {
+			skips[x] = queue.Place{Group: p.Group, OrderTime: p.OrderTime - 1, Seq: p.Seq}
 		}
 	}
 }
@@ -103,7 +103,7 @@ func (o *order) oldestQueued(k key) orderTime {
 	oldest := never
 	for band := range o.dest.Queue.Bands() {
 		if p, found, _ := o.firstWanted(search{start: startOf(k, band)}); found {
-			oldest = min(oldest, p.Stamp)
+			oldest = min(oldest, p.OrderTime)
 		}
 	}
 	return oldest

@@ -98,7 +98,7 @@ func (o *order) keptGroups() []groupTime {
 		func(p queue.Place, _ struct{}) bool {
 			// A forward arrives before the question, and a message that is not stored ends with this run.
 			if e := o.dest.Queue.InMemory(p.Seq); e == nil || (e.Stored && carrierOf(e) == nil) {
-				note(p.Group, p.Stamp)
+				note(p.Group, p.OrderTime)
 			}
 			return true
 		})

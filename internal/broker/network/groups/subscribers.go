@@ -324,7 +324,7 @@ func (o *order) stalls() []groupTime {
 		for p := range c.Deferred() {
 			g := o.groups[p.Group]
 			if g != nil && o.subscriberOf(c).idleCensuses > 0 && slices.ContainsFunc(g.sightings, isUnread) {
-				all = append(all, groupTime{Group: p.Group, Time: p.Stamp})
+				all = append(all, groupTime{Group: p.Group, Time: p.OrderTime})
 			}
 			break
 		}

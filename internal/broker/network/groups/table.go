@@ -102,8 +102,8 @@ func (t *Table) orderFor(d *dest.Destination, m *message.Message) *order {
 	return o
 }
 
-// Stamp implements dest.MessageGroups.
-func (t *Table) Stamp(d *dest.Destination, m *message.Message, isForward bool) {
+// SetOrderTime implements dest.MessageGroups.
+func (t *Table) SetOrderTime(d *dest.Destination, m *message.Message, isForward bool) {
 	if path := m.BrokerPath; isForward && len(path) > 0 {
 		t.sendMarkers(d.Name.Name, path[len(path)-1])
 	}
@@ -173,11 +173,12 @@ func RouteChanged(d *dest.Destination, c *queue.Cursor) {
 	}
 }
 
-// WithStamp returns the message that a bridge forwards for an entry, with the entry's order time.
-func WithStamp(d *dest.Destination, e *queue.Entry, m *message.Message) *message.Message {
+// WithOrderTime returns the message that a bridge forwards for an entry, with the entry's order
+// time.
+func WithOrderTime(d *dest.Destination, e *queue.Entry, m *message.Message) *message.Message {
 	if o := orderOf(d); o != nil && m.Arrival < network.MinOrderTime {
 		m = m.Clone()
-		m.Arrival = o.PlaceOf(e).Stamp
+		m.Arrival = o.PlaceOf(e).OrderTime
 	}
 	return m
 }

@@ -84,10 +84,10 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 
 // waitForAbsent returns the waits that may last long, and therefore hold up no other group.
 func (o *order) waitForAbsent(g *group, p queue.Place, isFree bool) wait {
-	if broker := o.stoppedBefore(p.Group, p.Stamp); broker != "" && o.hasOwners {
+	if broker := o.stoppedBefore(p.Group, p.OrderTime); broker != "" && o.hasOwners {
 		return wait{forStop, broker}
 	}
-	if w, oldest := g.oldestPaused(); oldest < p.Stamp {
+	if w, oldest := g.oldestPaused(); oldest < p.OrderTime {
 		return w
 	}
 	if l := o.leaseOf(p.Group); l != nil && isFree {
@@ -117,8 +117,8 @@ func (o *order) waitForOthers(g *group, e *queue.Entry, isFree, opens bool) wait
 			return wait{forRoute, s.Broker}
 		}
 		// Only one broker has the oldest message of any priority, so only one opens the group.
-		opensThere := opens && s.first() < p.Stamp && s.first() < o.oldestQueued(p.Group)
-		if (s.oldest(p.Band()) < p.Stamp || opensThere) && o.mayMeet(s, e) {
+		opensThere := opens && s.first() < p.OrderTime && s.first() < o.oldestQueued(p.Group)
+		if (s.oldest(p.Band()) < p.OrderTime || opensThere) && o.mayMeet(s, e) {
 			return wait{forEarlier, s.Broker}
 		}
 	}
@@ -266,7 +266,7 @@ func (o *order) predecessor(c *queue.Cursor, p queue.Place) (earlier queue.Place
 	passed := 0
 	for earlier = range o.before(p) {
 		passed++
-		if passed == minSkip && !o.isOutsider(c) && o.oldestQueued(p.Group) > earlier.Stamp {
+		if passed == minSkip && !o.isOutsider(c) && o.oldestQueued(p.Group) > earlier.OrderTime {
 			break
 		}
 		e, isPending := q.PendingEntry(earlier.Seq)

@@ -124,7 +124,7 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	if e.Redelivery > 0 {
 		m = d.WithFailures(e)
 	}
-	n.forward(network.Delivery{Message: groups.WithStamp(d, e, m), Redelivery: e.RedeliveryCount(),
+	n.forward(network.Delivery{Message: groups.WithOrderTime(d, e, m), Redelivery: e.RedeliveryCount(),
 		Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq}})
 	d.NotifyDispatched(e.Message, n.sub.Info.ID)
 	if n.linkFull {
