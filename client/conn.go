@@ -193,10 +193,7 @@ func (c *Conn) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.failLocked(ErrClosed)
 	c.mu.Unlock()
-	if late := waitForGroups(ctx, groups); err == nil {
-		err = late
-	}
-	return err
+	return cmp.Or(err, waitForGroups(ctx, groups))
 }
 
 // waitForGroups waits for all goroutines of the groups. Their errors have already gone to the

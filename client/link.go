@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,10 +94,7 @@ func (l *link) close(cause error) {
 func (l *link) causeOr(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.cause != nil {
-		return l.cause
-	}
-	return err
+	return cmp.Or(l.cause, err)
 }
 
 // wakeAll closes the channel on which goroutines wait, if any do.

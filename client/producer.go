@@ -448,10 +448,7 @@ func (p *Producer) Close(ctx context.Context) error {
 		ObjectID: p.info.ProducerID, LastDeliveredSequenceID: -1,
 	})
 	p.forgetLocked(ErrClosed)
-	if err == nil {
-		err = sendErr
-	}
-	return err
+	return cmp.Or(err, sendErr)
 }
 
 func (p *Producer) forgetLocked(err error) {
@@ -463,9 +460,7 @@ func (p *Producer) forgetLocked(err error) {
 
 func (p *Producer) endLocked(err error) {
 	delete(p.session.conn.producers, *p.info.ProducerID)
-	if p.err == nil {
-		p.err = err
-	}
+	p.err = cmp.Or(p.err, err)
 	wakeAll(&p.progress)
 }
 

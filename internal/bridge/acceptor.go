@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"time"
@@ -170,10 +171,7 @@ func (a *Away) Status() Status { return a.status }
 
 // Explain returns the reason why messages of d cannot cross this bridge.
 func (a *Away) Explain(d message.Destination) message.Reason {
-	if why := a.rules.Refuses(d); why != "" {
-		return why
-	}
-	return message.BridgeDown
+	return cmp.Or(a.rules.Refuses(d), message.BridgeDown)
 }
 
 // Away returns the lost inbound bridges, oldest first. A bridge is forgotten when its connector

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -239,9 +240,7 @@ func (c *Connector) onEnd(d *dial, s *session.Session, err error) {
 	if s.WasSetUp() {
 		c.manager.dialStandbys(s)
 	}
-	if s.Peer().ID != "" {
-		c.lastPeer = s.Peer().ID
-	}
+	c.lastPeer = cmp.Or(s.Peer().ID, c.lastPeer)
 	c.session = nil
 	if c.tokens != nil {
 		loop.Stop(&c.tokens.timer)
@@ -409,10 +408,7 @@ func (c *Connector) Explain(d message.Destination) message.Reason {
 	if why := r.Refuses(d); why != "" {
 		return why
 	}
-	if c.redundant != "" {
-		return c.redundant
-	}
-	return message.BridgeDown
+	return cmp.Or(c.redundant, message.BridgeDown)
 }
 
 // Detail returns an error text that supplements the reason code of Explain. It may be empty.

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+
 	"hopwire/internal/base/machine"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/store/disk"
@@ -13,10 +15,7 @@ func (b *Broker) watchMachine() *machine.Meter {
 	if b.config.Persistence.Memory {
 		return machine.Watch(nil)
 	}
-	dir := b.DataFolder()
-	if dir == "" {
-		dir = b.config.Persistence.TempDirectory
-	}
+	dir := cmp.Or(b.DataFolder(), b.config.Persistence.TempDirectory)
 	return machine.Watch(func() (sizeBytes, freeBytes int64) { return disk.Size(dir), disk.Free(dir) })
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -202,10 +203,7 @@ func (x *slave) end(err error) error {
 	case x.waits && err == nil:
 		x.storeLog().Info("took over")
 	case x.waits:
-		why := err
-		if cause := context.Cause(x.ctx); cause != nil {
-			why = cause // the log already names the lock's holder
-		}
+		why := cmp.Or(context.Cause(x.ctx), err) // the log already names the lock's holder
 		x.storeLog().Info("stopped while waiting as slave", "why", why.Error())
 	}
 	return err

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -106,9 +107,7 @@ func (l *Ledger) subscribed(p *process, client string, info *message.ConsumerInf
 	s.Retroactive = s.Retroactive || info.Retroactive
 	s.Consumers = append(s.Consumers, info.ID)
 	p.storage.whenDurable(func() {
-		if s.Stored == 0 {
-			s.Stored = l.w.now
-		}
+		s.Stored = cmp.Or(s.Stored, l.w.now)
 	})
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/consumer"
@@ -120,10 +121,5 @@ const tailLatency = time.Second
 func (w *World) Tails() []*Tail { return w.tails }
 
 func (w *World) isTail(id message.ConsumerID) bool {
-	for _, t := range w.tails {
-		if t.s.id == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.tails, func(t *Tail) bool { return t.s.id == id })
 }

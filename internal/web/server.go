@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -130,9 +131,7 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 func listenTCP(address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)
 	if e, ok := errors.AsType[*net.OpError](err); ok {
-		if err = e.Err; errors.Unwrap(err) != nil {
-			err = errors.Unwrap(err)
-		}
+		err = cmp.Or(errors.Unwrap(e.Err), e.Err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w", address, err)

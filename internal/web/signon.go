@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -250,9 +251,7 @@ func (s *signOn) logOut(w http.ResponseWriter, r *http.Request) {
 	key, next := s.keyOf(r), s.base(r)+"sso/signed-out"
 	if session, grant := s.find(key); session != nil {
 		s.remove(key)
-		if page := s.provider.LogoutURL(r.Context(), grant, next); page != "" {
-			next = page
-		}
+		next = cmp.Or(s.provider.LogoutURL(r.Context(), grant, next), next)
 	}
 	s.setCookie(w, r, sessionCookie, "", -time.Second)
 	w.Header().Set("Content-Type", "application/json")

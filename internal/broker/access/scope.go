@@ -1,8 +1,7 @@
 package access
 
 import (
-	"slices"
-
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
 )
 
@@ -44,9 +43,7 @@ func (o *Owner) Scope(patterns []message.Destination) []message.Destination {
 	scope := topicsNamed(o.Reads)
 	for _, pattern := range patterns {
 		for _, part := range o.perms.Scope(pattern) {
-			if !slices.Contains(scope, part) {
-				scope = append(scope, part)
-			}
+			scope = lists.AppendOnce(scope, part)
 		}
 	}
 	return scope

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -105,9 +106,7 @@ func (p *Publisher) sendRole(l *channels.Link) {
 }
 
 func (p *Publisher) onAsk(l *channels.Link, _ string) (valid bool) {
-	if !slices.Contains(p.role.askedBy, l) {
-		p.role.askedBy = append(p.role.askedBy, l)
-	}
+	p.role.askedBy = lists.AppendOnce(p.role.askedBy, l)
 	// A virtual topic feeds only the queues that exist, and it is their routes that create them.
 	names := p.dests.Virtual().QueuePatterns()
 	for d := range p.dests.Named() {

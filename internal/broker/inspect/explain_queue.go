@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -292,9 +293,7 @@ func (x *explainer) describeGroupWait(row *ExplainRow, c *queue.Cursor, e *queue
 	}
 	remark, remedy := q.Order().Explain(c, e)
 	row.Remark = remark
-	if remedy != "" {
-		row.Remedy = remedy
-	}
+	row.Remedy = cmp.Or(remedy, row.Remedy)
 }
 
 func labelOf(s queue.Subscriber) string { return s.(interface{ Label() string }).Label() }

@@ -1,6 +1,7 @@
 package messaging
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,9 +181,7 @@ func (w *waitNotice) end(conn *client.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stopTimer()
-	if conn != nil {
-		w.conn = conn
-	}
+	w.conn = cmp.Or(conn, w.conn)
 	if w.printed && w.conn != nil {
 		terminal.Fprintf(w.out, "hopwire: connected to %s\n", w.conn.Addr())
 	}

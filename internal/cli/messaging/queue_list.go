@@ -3,6 +3,7 @@ package messaging
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"hopwire/client"
@@ -81,11 +82,8 @@ func (q queueList) isMissing(d *client.Destination) bool {
 		return false
 	}
 	pattern, _ := message.ParseDestination(d.PhysicalName, message.Queue)
-	for _, name := range q.names {
-		if name == d.PhysicalName ||
-			policy.Matches(pattern, message.Destination{Kind: message.Queue, Name: name}) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(q.names, func(name string) bool {
+		return name == d.PhysicalName ||
+			policy.Matches(pattern, message.Destination{Kind: message.Queue, Name: name})
+	})
 }

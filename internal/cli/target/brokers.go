@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,10 +68,7 @@ func (a *Broker) IsStarting() bool { return a.Presence != nil && a.Presence.Wait
 // FindAll is Find, but fails if any named broker is not running.
 func (f Flags) FindAll(ctx context.Context) ([]*Broker, error) {
 	out, missing, err := f.Find(ctx)
-	if err == nil {
-		err = missing
-	}
-	if err != nil {
+	if err := cmp.Or(err, missing); err != nil {
 		return nil, err
 	}
 	return out, nil

@@ -1,6 +1,7 @@
 package spring
 
 import (
+	"cmp"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -130,9 +131,7 @@ func (d *Document) profileActive(profiles string) bool {
 		return true
 	}
 	active, _ := d.environment("spring.profiles.active")
-	if active == "" {
-		active = "default"
-	}
+	active = cmp.Or(active, "default")
 	return slices.ContainsFunc(splitNames(profiles), func(profile string) bool {
 		name, negated := strings.CutPrefix(profile, "!")
 		return slices.Contains(splitNames(active), name) != negated
@@ -175,9 +174,7 @@ func (d *Document) importFiles(n *Node, depth int) {
 		paths, err = d.paths(location, n.Pos.File)
 	}
 	for _, path := range paths {
-		if failed := d.importFile(path, depth); failed != nil {
-			err = failed
-		}
+		err = cmp.Or(d.importFile(path, depth), err)
 	}
 	if err != nil {
 		name := address.Shown(n.Get("resource"))

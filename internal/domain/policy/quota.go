@@ -1,6 +1,10 @@
 package policy
 
-import "hopwire/internal/domain/message"
+import (
+	"cmp"
+
+	"hopwire/internal/domain/message"
+)
 
 // StoreFilter is a filteredKahaDB of an mKahaDB. Hopwire keeps all destinations in one store, and
 // takes only the limit from it.
@@ -22,9 +26,7 @@ func FindStoreFilter(filters []StoreFilter, d message.Destination) *StoreFilter 
 	for i := range filters {
 		f := &filters[i]
 		if f.Destination.IsZero() {
-			if catchAll == nil {
-				catchAll = f
-			}
+			catchAll = cmp.Or(catchAll, f)
 			continue
 		}
 		for _, key := range f.Destination.Split() {

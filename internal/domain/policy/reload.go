@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"reflect"
 	"time"
 
@@ -117,20 +118,13 @@ func (e *Entry) Keeping(effect Effect, old *Entry) *Entry {
 // Written returns the entry of the Map from which Keeping has made e, or else e. Compare these to
 // tell whether two destinations have the same policyEntry.
 func (e *Entry) Written() *Entry {
-	if e.written != nil {
-		return e.written
-	}
-	return e
+	return cmp.Or(e.written, e)
 }
 
 // Replacing returns the map that takes the place of running. Its Find keeps the settings that
 // change only AfterRestart.
 func (m *Map) Replacing(running *Map) *Map {
-	out := &Map{Entries: m.Entries, Default: m.Default, atStart: running.atStart}
-	if out.atStart == nil {
-		out.atStart = running
-	}
-	return out
+	return &Map{Entries: m.Entries, Default: m.Default, atStart: cmp.Or(running.atStart, running)}
 }
 
 // Probes returns names that stand for the destinations of the map's entries: their patterns, and a

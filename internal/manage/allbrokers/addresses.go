@@ -1,6 +1,7 @@
 package allbrokers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -36,9 +37,7 @@ func parseAddress(text string) (address, error) {
 	}
 	a := address{scheme: u.Scheme, host: strings.ToLower(u.Hostname()), port: u.Port(),
 		path: strings.TrimSuffix(u.EscapedPath(), "/")}
-	if a.port == "" {
-		a.port = map[string]string{"http": "80", "https": "443"}[a.scheme]
-	}
+	a.port = cmp.Or(a.port, map[string]string{"http": "80", "https": "443"}[a.scheme])
 	return a, nil
 }
 

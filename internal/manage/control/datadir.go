@@ -89,10 +89,5 @@ func identify(ctx context.Context, socket string) *Client {
 // containsSocket reports whether a client in list uses socket. It detects a broker that was already
 // reached through a symbolic link.
 func containsSocket(list []*Client, socket string) bool {
-	for _, c := range list {
-		if c.path == socket {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(list, func(c *Client) bool { return c.path == socket })
 }

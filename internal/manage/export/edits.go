@@ -48,9 +48,7 @@ func (e *editedLine) copyScalars() error {
 			return fmt.Errorf("property %.80s: %w", name, err)
 		}
 		x.Properties[name] = text
-		if x.PropertyTypes[name] == "" {
-			x.PropertyTypes[name] = javaType
-		}
+		x.PropertyTypes[name] = cmp.Or(x.PropertyTypes[name], javaType)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/broker/inspect"
@@ -66,9 +67,7 @@ func (c *chains) end(i int) int {
 func (c *chains) next(i int) int {
 	f := &c.findings[i]
 	w := f.WaitsFor
-	if w.Broker == "" {
-		w.Broker = f.Broker
-	}
+	w.Broker = cmp.Or(w.Broker, f.Broker)
 	// first tries its conditions in turn on the findings of one broker, or with "" on all.
 	first := func(broker string, conditions ...func(*Finding) bool) int {
 		for _, matches := range conditions {

@@ -236,9 +236,7 @@ func (s *Session) fail(err error) {
 func (s *Session) setCause(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.cause == nil {
-		s.cause = err
-	}
+	s.cause = cmp.Or(s.cause, err)
 }
 
 // causeOr returns the first reason for the end, or err if there is none yet.

@@ -2,6 +2,7 @@ package tlsconfig
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -89,9 +90,7 @@ func DirectoryClient(c *Credentials, host string) *tls.Config {
 func client(config *tls.Config, trust *Credentials, o Options, host string) *Handshake {
 	h := &Handshake{Config: config}
 	o.apply(config)
-	if config.ServerName == "" {
-		config.ServerName = host
-	}
+	config.ServerName = cmp.Or(config.ServerName, host)
 	choose := config.GetClientCertificate
 	if choose == nil {
 		choose = h.chooseCertificate

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -372,9 +373,7 @@ func (k *generator) publish(b *store.Batch, id store.DestID, n int) {
 		k.topics.next += 1 + store.Seq(k.r.IntN(2)*k.r.IntN(3))
 		m := Message(k.r, n < 10)
 		b.Bytes += m.Size()
-		if k.topics.low[id] == 0 {
-			k.topics.low[id] = seq
-		}
+		k.topics.low[id] = cmp.Or(k.topics.low[id], seq)
 		ops = append(ops, store.Op{Kind: store.PutMessage, Dest: id, Seq: seq, Message: m})
 		for _, sub := range subs {
 			if k.r.IntN(4) > 0 {
@@ -442,10 +441,7 @@ func (k *generator) deleteReferences(b *store.Batch, id store.DestID, below stor
 // was put by this batch, and sometimes lags. Count and Bytes are arbitrary.
 func (k *generator) logHeader(b *store.Batch, id store.DestID) {
 	h := *k.m.dests[id].header
-	first := k.topics.next
-	if low := k.topics.low[id]; low != 0 {
-		first = low
-	}
+	first := cmp.Or(k.topics.low[id], k.topics.next)
 	for _, sub := range k.subscribers(id) {
 		for seq, e := range k.m.dests[sub].msgs {
 			if e.source == id {

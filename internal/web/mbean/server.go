@@ -68,10 +68,7 @@ func (v *View) Version() string { return v.identity().version }
 // FirstError returns the failure of a query since Begin, or else err. A query that fails gives
 // empty results, so call it before you use any result of the view.
 func (v *View) FirstError(err error) error {
-	if v.err != nil {
-		return v.err
-	}
-	return err
+	return cmp.Or(v.err, err)
 }
 
 // Spend counts work against MaxValues, and reports whether the request may go on.

@@ -1,6 +1,7 @@
 package channels
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/broker/core"
@@ -112,9 +113,7 @@ func (n *Neighbours) StoresAllRetained() bool {
 // NoteGroupPeer records a peer that is linked, or whose shared subscriptions are in the store. It
 // reports whether that makes NeedsAllGroups true.
 func (n *Neighbours) NoteGroupPeer(peer message.BrokerID) (changed bool) {
-	if n.firstGroupPeer == "" {
-		n.firstGroupPeer = peer
-	}
+	n.firstGroupPeer = cmp.Or(n.firstGroupPeer, peer)
 	if n.needsAllGroups || peer == n.firstGroupPeer {
 		return false
 	}

@@ -187,10 +187,7 @@ func (d *Directory) All() iter.Seq[message.BrokerID] {
 
 // Expired reports whether a peer has not been seen for more than RetentionDays.
 func (d *Directory) Expired(peer message.BrokerID) bool {
-	s := d.seen[peer]
-	if s == nil {
-		s = d.seen[unknown]
-	}
+	s := cmp.Or(d.seen[peer], d.seen[unknown])
 	return s == nil || d.today()-s.day > RetentionDays
 }
 

@@ -1,6 +1,7 @@
 package retained
 
 import (
+	"cmp"
 	"container/list"
 	"slices"
 	"strings"
@@ -98,10 +99,7 @@ func (e *entry) Number() uint64 { return e.number }
 
 // published returns the retained message, or else the message that has cleared the topic, or nil.
 func (e *entry) published() *message.Message {
-	if e.message != nil {
-		return e.message
-	}
-	return e.clearing
+	return cmp.Or(e.message, e.clearing)
 }
 
 // New creates the table. Call Restore next.

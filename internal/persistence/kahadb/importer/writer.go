@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 
 	"hopwire/internal/domain/message"
@@ -56,9 +57,7 @@ func (w *writer) claim(l *list, m *message.Message, position int64, prioritized 
 		band := message.PriorityBand(m.Priority)
 		seq += store.Seq(message.BandStart(band))
 		b := &l.bands[band]
-		if b.Head == 0 {
-			b.Head = seq
-		}
+		b.Head = cmp.Or(b.Head, seq)
 		b.Reserved = seq + 1
 	} else {
 		h.Reserved = seq + 1
