@@ -9,13 +9,12 @@ func (x *WireFormatInfo) decode(d *Decoder) {
 }
 
 func (x *BrokerInfo) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.BrokerID = d.cachedBrokerId()
-	x.BrokerURL = d.string(&empty, EmptyBrokerInfoBrokerURL)
+	x.BrokerURL = d.string(&x.Empty, EmptyBrokerInfoBrokerURL)
 	x.PeerBrokerInfos = decodeArray(d, d.nestedBrokerInfo)
-	x.BrokerName = d.string(&empty, EmptyBrokerInfoBrokerName)
+	x.BrokerName = d.string(&x.Empty, EmptyBrokerInfoBrokerName)
 	x.SlaveBroker = d.flag()
 	x.MasterBroker = d.flag()
 	x.FaultTolerantConfiguration = d.flag()
@@ -25,20 +24,18 @@ func (x *BrokerInfo) decode(d *Decoder) {
 		x.ConnectionID = d.int64()
 	}
 	if d.version >= 3 {
-		x.BrokerUploadURL = d.string(&empty, EmptyBrokerInfoBrokerUploadURL)
-		x.NetworkProperties = d.string(&empty, EmptyBrokerInfoNetworkProperties)
+		x.BrokerUploadURL = d.string(&x.Empty, EmptyBrokerInfoBrokerUploadURL)
+		x.NetworkProperties = d.string(&x.Empty, EmptyBrokerInfoNetworkProperties)
 	}
-	x.Empty = empty
 }
 
 func (x *ConnectionInfo) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.ConnectionID = d.cachedConnectionId()
-	x.ClientID = d.string(&empty, EmptyConnectionInfoClientID)
-	x.Password = d.string(&empty, EmptyConnectionInfoPassword)
-	x.UserName = d.string(&empty, EmptyConnectionInfoUserName)
+	x.ClientID = d.string(&x.Empty, EmptyConnectionInfoClientID)
+	x.Password = d.string(&x.Empty, EmptyConnectionInfoPassword)
+	x.UserName = d.string(&x.Empty, EmptyConnectionInfoUserName)
 	x.BrokerPath = d.arrayBrokerId()
 	x.BrokerMasterConnector = d.flag()
 	x.Manageable = d.flag()
@@ -50,9 +47,8 @@ func (x *ConnectionInfo) decode(d *Decoder) {
 		x.FailoverReconnect = d.flag()
 	}
 	if d.version >= 8 {
-		x.ClientIP = d.string(&empty, EmptyConnectionInfoClientIP)
+		x.ClientIP = d.string(&x.Empty, EmptyConnectionInfoClientIP)
 	}
-	x.Empty = empty
 }
 
 func (x *SessionInfo) decode(d *Decoder) {
@@ -62,7 +58,6 @@ func (x *SessionInfo) decode(d *Decoder) {
 }
 
 func (x *ConsumerInfo) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.ConsumerID = d.cachedConsumerId()
@@ -71,11 +66,11 @@ func (x *ConsumerInfo) decode(d *Decoder) {
 	x.PrefetchSize = d.int32()
 	x.MaximumPendingMessageLimit = d.int32()
 	x.DispatchAsync = d.flag()
-	x.Selector = d.string(&empty, EmptyConsumerInfoSelector)
+	x.Selector = d.string(&x.Empty, EmptyConsumerInfoSelector)
 	if d.version >= 10 {
-		x.ClientID = d.string(&empty, EmptyConsumerInfoClientID)
+		x.ClientID = d.string(&x.Empty, EmptyConsumerInfoClientID)
 	}
-	x.SubscriptionName = d.string(&empty, EmptyConsumerInfoSubscriptionName)
+	x.SubscriptionName = d.string(&x.Empty, EmptyConsumerInfoSubscriptionName)
 	x.NoLocal = d.flag()
 	x.Exclusive = d.flag()
 	x.Retroactive = d.flag()
@@ -88,7 +83,6 @@ func (x *ConsumerInfo) decode(d *Decoder) {
 	if d.version >= 4 {
 		x.NetworkConsumerPath = decodeArray(d, d.nestedConsumerId)
 	}
-	x.Empty = empty
 }
 
 func (x *ProducerInfo) decode(d *Decoder) {
@@ -124,13 +118,11 @@ func (x *DestinationInfo) decode(d *Decoder) {
 }
 
 func (x *RemoveSubscriptionInfo) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.ConnectionID = d.cachedConnectionId()
-	x.SubscriptionName = d.string(&empty, EmptyRemoveSubscriptionInfoSubscriptionName)
-	x.ClientID = d.string(&empty, EmptyRemoveSubscriptionInfoClientID)
-	x.Empty = empty
+	x.SubscriptionName = d.string(&x.Empty, EmptyRemoveSubscriptionInfoSubscriptionName)
+	x.ClientID = d.string(&x.Empty, EmptyRemoveSubscriptionInfoClientID)
 }
 
 func (x *KeepAliveInfo) decode(d *Decoder) {
@@ -153,11 +145,9 @@ func (x *RemoveInfo) decode(d *Decoder) {
 }
 
 func (x *ControlCommand) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
-	x.Command = d.string(&empty, EmptyControlCommandCommand)
-	x.Empty = empty
+	x.Command = d.string(&x.Empty, EmptyControlCommandCommand)
 }
 
 func (x *FlushCommand) decode(d *Decoder) {
@@ -189,7 +179,6 @@ func (x *ConsumerControl) decode(d *Decoder) {
 }
 
 func (x *ConnectionControl) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.Close = d.flag()
@@ -198,14 +187,13 @@ func (x *ConnectionControl) decode(d *Decoder) {
 	x.Resume = d.flag()
 	x.Suspend = d.flag()
 	if d.version >= 6 {
-		x.ConnectedBrokers = d.string(&empty, EmptyConnectionControlConnectedBrokers)
-		x.ReconnectTo = d.string(&empty, EmptyConnectionControlReconnectTo)
+		x.ConnectedBrokers = d.string(&x.Empty, EmptyConnectionControlConnectedBrokers)
+		x.ReconnectTo = d.string(&x.Empty, EmptyConnectionControlReconnectTo)
 		x.RebalanceConnection = d.flag()
 	}
 	if d.version >= 8 {
 		x.Token = d.bytes()
 	}
-	x.Empty = empty
 }
 
 func (x *ProducerAck) decode(d *Decoder) {
@@ -216,17 +204,15 @@ func (x *ProducerAck) decode(d *Decoder) {
 }
 
 func (x *MessagePull) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.ConsumerID = d.cachedConsumerId()
 	x.Destination = d.cachedDestination()
 	x.Timeout = d.int64()
 	if d.version >= 3 {
-		x.CorrelationID = d.string(&empty, EmptyMessagePullCorrelationID)
+		x.CorrelationID = d.string(&x.Empty, EmptyMessagePullCorrelationID)
 		x.MessageID = d.nestedMessageId()
 	}
-	x.Empty = empty
 }
 
 func (x *MessageDispatch) decode(d *Decoder) {
@@ -254,7 +240,6 @@ func (x *MessageAck) decode(d *Decoder) {
 }
 
 func (x *Message) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.ProducerID = d.cachedProducerId()
@@ -263,15 +248,15 @@ func (x *Message) decode(d *Decoder) {
 	x.OriginalDestination = d.cachedDestination()
 	x.MessageID = d.nestedMessageId()
 	x.OriginalTransactionID = d.cachedTransactionId()
-	x.GroupID = d.internedString(&empty, EmptyMessageGroupID)
+	x.GroupID = d.internedString(&x.Empty, EmptyMessageGroupID)
 	x.GroupSequence = d.int32()
-	x.CorrelationID = d.string(&empty, EmptyMessageCorrelationID)
+	x.CorrelationID = d.string(&x.Empty, EmptyMessageCorrelationID)
 	x.Persistent = d.flag()
 	x.Expiration = d.int64()
 	x.Priority = int8(d.byte())
 	x.ReplyTo = d.nestedDestination()
 	x.Timestamp = d.int64()
-	x.JMSType = d.internedString(&empty, EmptyMessageJMSType)
+	x.JMSType = d.internedString(&x.Empty, EmptyMessageJMSType)
 	x.Content = d.payload()
 	x.MarshalledProperties = d.payload()
 	x.DataStructure = d.nestedAny()
@@ -280,7 +265,7 @@ func (x *Message) decode(d *Decoder) {
 	x.RedeliveryCounter = d.int32()
 	x.BrokerPath = d.arrayBrokerId()
 	x.Arrival = d.int64()
-	x.UserID = d.internedString(&empty, EmptyMessageUserID)
+	x.UserID = d.internedString(&x.Empty, EmptyMessageUserID)
 	x.ReceivedByDFBridge = d.flag()
 	if d.version >= 2 {
 		x.Droppable = d.flag()
@@ -294,11 +279,10 @@ func (x *Message) decode(d *Decoder) {
 		x.JMSXGroupFirstForConsumer = d.flag()
 	}
 	if x.Type == TypeBlobMessage {
-		x.RemoteBlobURL = d.string(&empty, EmptyMessageRemoteBlobURL)
-		x.MIMEType = d.string(&empty, EmptyMessageMIMEType)
+		x.RemoteBlobURL = d.string(&x.Empty, EmptyMessageRemoteBlobURL)
+		x.MIMEType = d.string(&x.Empty, EmptyMessageMIMEType)
 		x.DeletedByBroker = d.flag()
 	}
-	x.Empty = empty
 }
 
 func (x *Response) decode(d *Decoder) {
@@ -336,21 +320,17 @@ func (x *IntegerResponse) decode(d *Decoder) {
 }
 
 func (x *DiscoveryEvent) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.ServiceName = d.string(&empty, EmptyDiscoveryEventServiceName)
-	x.BrokerName = d.string(&empty, EmptyDiscoveryEventBrokerName)
-	x.Empty = empty
+	x.ServiceName = d.string(&x.Empty, EmptyDiscoveryEventServiceName)
+	x.BrokerName = d.string(&x.Empty, EmptyDiscoveryEventBrokerName)
 }
 
 func (x *JournalTopicAck) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.Destination = d.nestedDestination()
 	x.MessageID = d.nestedMessageId()
 	x.MessageSequenceID = d.int64()
-	x.SubscriptionName = d.string(&empty, EmptyJournalTopicAckSubscriptionName)
-	x.ClientID = d.string(&empty, EmptyJournalTopicAckClientID)
+	x.SubscriptionName = d.string(&x.Empty, EmptyJournalTopicAckSubscriptionName)
+	x.ClientID = d.string(&x.Empty, EmptyJournalTopicAckClientID)
 	x.TransactionID = d.nestedTransactionId()
-	x.Empty = empty
 }
 
 func (x *JournalQueueAck) decode(d *Decoder) {
@@ -359,9 +339,7 @@ func (x *JournalQueueAck) decode(d *Decoder) {
 }
 
 func (x *JournalTrace) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.Message = d.string(&empty, EmptyJournalTraceMessage)
-	x.Empty = empty
+	x.Message = d.string(&x.Empty, EmptyJournalTraceMessage)
 }
 
 func (x *JournalTransaction) decode(d *Decoder) {
@@ -371,18 +349,16 @@ func (x *JournalTransaction) decode(d *Decoder) {
 }
 
 func (x *SubscriptionInfo) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.ClientID = d.string(&empty, EmptySubscriptionInfoClientID)
+	x.ClientID = d.string(&x.Empty, EmptySubscriptionInfoClientID)
 	x.Destination = d.cachedDestination()
-	x.Selector = d.string(&empty, EmptySubscriptionInfoSelector)
-	x.SubscriptionName = d.string(&empty, EmptySubscriptionInfoSubscriptionName)
+	x.Selector = d.string(&x.Empty, EmptySubscriptionInfoSelector)
+	x.SubscriptionName = d.string(&x.Empty, EmptySubscriptionInfoSubscriptionName)
 	if d.version >= 3 {
 		x.SubscribedDestination = d.nestedDestination()
 	}
 	if d.version >= 11 {
 		x.NoLocal = d.flag()
 	}
-	x.Empty = empty
 }
 
 func (x *PartialCommand) decode(d *Decoder) {
@@ -423,30 +399,24 @@ func (x *NetworkBridgeFilter) decode(d *Decoder) {
 }
 
 func (x *BrokerSubscriptionInfo) decode(d *Decoder) {
-	var empty EmptyStrings
 	x.CommandID = d.int32()
 	x.ResponseRequired = d.flag()
 	x.BrokerID = d.nestedBrokerId()
-	x.BrokerName = d.string(&empty, EmptyBrokerSubscriptionInfoBrokerName)
+	x.BrokerName = d.string(&x.Empty, EmptyBrokerSubscriptionInfoBrokerName)
 	x.SubscriptionInfos = decodeArray(d, d.nestedConsumerInfo)
-	x.Empty = empty
 }
 
 func (x *Destination) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.PhysicalName = d.internedString(&empty, EmptyDestinationPhysicalName)
-	x.Empty = empty
+	x.PhysicalName = d.internedString(&x.Empty, EmptyDestinationPhysicalName)
 }
 
 func (x *MessageId) decode(d *Decoder) {
-	var empty EmptyStrings
 	if d.version >= 10 {
-		x.TextView = d.string(&empty, EmptyMessageIdTextView)
+		x.TextView = d.string(&x.Empty, EmptyMessageIdTextView)
 	}
 	x.ProducerID = d.cachedProducerId()
 	x.ProducerSequenceID = d.int64()
 	x.BrokerSequenceID = d.int64()
-	x.Empty = empty
 }
 
 func (x *LocalTransactionId) decode(d *Decoder) {
@@ -461,36 +431,26 @@ func (x *XATransactionId) decode(d *Decoder) {
 }
 
 func (x *ConnectionId) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.Value = d.internedString(&empty, EmptyConnectionIdValue)
-	x.Empty = empty
+	x.Value = d.internedString(&x.Empty, EmptyConnectionIdValue)
 }
 
 func (x *SessionId) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.ConnectionID = d.internedString(&empty, EmptySessionIdConnectionID)
+	x.ConnectionID = d.internedString(&x.Empty, EmptySessionIdConnectionID)
 	x.Value = d.int64()
-	x.Empty = empty
 }
 
 func (x *ConsumerId) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.ConnectionID = d.internedString(&empty, EmptyConsumerIdConnectionID)
+	x.ConnectionID = d.internedString(&x.Empty, EmptyConsumerIdConnectionID)
 	x.SessionID = d.int64()
 	x.Value = d.int64()
-	x.Empty = empty
 }
 
 func (x *ProducerId) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.ConnectionID = d.internedString(&empty, EmptyProducerIdConnectionID)
+	x.ConnectionID = d.internedString(&x.Empty, EmptyProducerIdConnectionID)
 	x.Value = d.int64()
 	x.SessionID = d.int64()
-	x.Empty = empty
 }
 
 func (x *BrokerId) decode(d *Decoder) {
-	var empty EmptyStrings
-	x.Value = d.internedString(&empty, EmptyBrokerIdValue)
-	x.Empty = empty
+	x.Value = d.internedString(&x.Empty, EmptyBrokerIdValue)
 }

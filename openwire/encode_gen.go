@@ -11,7 +11,7 @@ func (x *WireFormatInfo) encode(e *Encoder) {
 func (x *BrokerInfo) encode(e *Encoder) {
 	e.int32(x.CommandID)
 	e.flag(x.ResponseRequired)
-	e.cachedBrokerId(x.BrokerID)
+	e.cachedAny(x.BrokerID)
 	e.string(x.BrokerURL, x.Empty&EmptyBrokerInfoBrokerURL != 0)
 	encodeArray(e, x.PeerBrokerInfos)
 	e.string(x.BrokerName, x.Empty&EmptyBrokerInfoBrokerName != 0)
@@ -54,7 +54,7 @@ func (x *ConnectionInfo) encode(e *Encoder) {
 func (x *SessionInfo) encode(e *Encoder) {
 	e.int32(x.CommandID)
 	e.flag(x.ResponseRequired)
-	e.cachedSessionId(x.SessionID)
+	e.cachedAny(x.SessionID)
 }
 
 func (x *ConsumerInfo) encode(e *Encoder) {
@@ -103,7 +103,7 @@ func (x *TransactionInfo) encode(e *Encoder) {
 	e.int32(x.CommandID)
 	e.flag(x.ResponseRequired)
 	e.cachedConnectionId(x.ConnectionID)
-	e.cachedTransactionId(x.TransactionID)
+	e.cachedAny(x.TransactionID)
 	e.byte(byte(x.Type))
 }
 
@@ -228,7 +228,7 @@ func (x *MessageAck) encode(e *Encoder) {
 	e.int32(x.CommandID)
 	e.flag(x.ResponseRequired)
 	e.cachedDestination(x.Destination)
-	e.cachedTransactionId(x.TransactionID)
+	e.cachedAny(x.TransactionID)
 	e.cachedConsumerId(x.ConsumerID)
 	e.byte(byte(x.AckType))
 	e.nestedMessageId(x.FirstMessageID)
@@ -244,10 +244,10 @@ func (x *Message) encode(e *Encoder) {
 	e.flag(x.ResponseRequired)
 	e.cachedProducerId(x.ProducerID)
 	e.cachedDestination(x.Destination)
-	e.cachedTransactionId(x.TransactionID)
+	e.cachedAny(x.TransactionID)
 	e.cachedDestination(x.OriginalDestination)
 	e.nestedMessageId(x.MessageID)
-	e.cachedTransactionId(x.OriginalTransactionID)
+	e.cachedAny(x.OriginalTransactionID)
 	e.string(x.GroupID, x.Empty&EmptyMessageGroupID != 0)
 	e.int32(x.GroupSequence)
 	e.string(x.CorrelationID, x.Empty&EmptyMessageCorrelationID != 0)
@@ -391,7 +391,7 @@ func (x *NetworkBridgeFilter) encode(e *Encoder) {
 	if e.version <= 9 {
 		e.int32(x.NetworkTTL)
 	}
-	e.cachedBrokerId(x.NetworkBrokerID)
+	e.cachedAny(x.NetworkBrokerID)
 	if e.version >= 10 {
 		e.int32(x.MessageTTL)
 		e.int32(x.ConsumerTTL)
@@ -401,7 +401,7 @@ func (x *NetworkBridgeFilter) encode(e *Encoder) {
 func (x *BrokerSubscriptionInfo) encode(e *Encoder) {
 	e.int32(x.CommandID)
 	e.flag(x.ResponseRequired)
-	e.nestedBrokerId(x.BrokerID)
+	e.nestedAny(x.BrokerID)
 	e.string(x.BrokerName, x.Empty&EmptyBrokerSubscriptionInfoBrokerName != 0)
 	encodeArray(e, x.SubscriptionInfos)
 }

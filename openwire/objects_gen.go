@@ -138,17 +138,6 @@ func (d *Decoder) nestedProducerId() *ProducerId {
 	return x
 }
 
-func (e *Encoder) nestedSessionId(x *SessionId) {
-	if x == nil {
-		e.flag(false)
-		return
-	}
-	if e.open(TypeSessionId) {
-		x.encode(e)
-		e.depth--
-	}
-}
-
 func (d *Decoder) nestedSessionId() *SessionId {
 	if !d.open(TypeSessionId) {
 		return nil
@@ -175,29 +164,11 @@ func (d *Decoder) cachedBrokerId() *BrokerId {
 		return d.nestedBrokerId()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(*BrokerId)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "BrokerId")
 	}
 	return v
-}
-
-func (e *Encoder) cachedBrokerId(x *BrokerId) {
-	if !e.cache {
-		e.nestedBrokerId(x)
-		return
-	}
-	var key cacheKey
-	if x != nil {
-		key = x.cacheKey()
-	}
-	if at, known := e.reference(&key); !known {
-		e.nestedBrokerId(x)
-		e.store(&key, at)
-	}
 }
 
 func (d *Decoder) cachedConnectionId() *ConnectionId {
@@ -205,11 +176,8 @@ func (d *Decoder) cachedConnectionId() *ConnectionId {
 		return d.nestedConnectionId()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(*ConnectionId)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "ConnectionId")
 	}
 	return v
@@ -235,11 +203,8 @@ func (d *Decoder) cachedConsumerId() *ConsumerId {
 		return d.nestedConsumerId()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(*ConsumerId)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "ConsumerId")
 	}
 	return v
@@ -265,11 +230,8 @@ func (d *Decoder) cachedDestination() *Destination {
 		return d.nestedDestination()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(*Destination)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "Destination")
 	}
 	return v
@@ -295,11 +257,8 @@ func (d *Decoder) cachedProducerId() *ProducerId {
 		return d.nestedProducerId()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(*ProducerId)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "ProducerId")
 	}
 	return v
@@ -325,29 +284,11 @@ func (d *Decoder) cachedSessionId() *SessionId {
 		return d.nestedSessionId()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(*SessionId)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "SessionId")
 	}
 	return v
-}
-
-func (e *Encoder) cachedSessionId(x *SessionId) {
-	if !e.cache {
-		e.nestedSessionId(x)
-		return
-	}
-	var key cacheKey
-	if x != nil {
-		key = x.cacheKey()
-	}
-	if at, known := e.reference(&key); !known {
-		e.nestedSessionId(x)
-		e.store(&key, at)
-	}
 }
 
 func (d *Decoder) cachedTransactionId() TransactionId {
@@ -355,26 +296,11 @@ func (d *Decoder) cachedTransactionId() TransactionId {
 		return d.nestedTransactionId()
 	}
 	x := d.cachedAny()
-	if x == nil {
-		return nil
-	}
 	v, ok := x.(TransactionId)
-	if !ok {
+	if !ok && x != nil {
 		d.wrongKind(x.TypeID(), "TransactionId")
 	}
 	return v
-}
-
-func (e *Encoder) cachedTransactionId(x TransactionId) {
-	if !e.cache {
-		e.nestedAny(x)
-		return
-	}
-	key := e.keyOf(x)
-	if at, known := e.reference(&key); !known {
-		e.nestedAny(x)
-		e.store(&key, at)
-	}
 }
 
 func (d *Decoder) bodyWireFormatInfo() *WireFormatInfo {

@@ -210,7 +210,7 @@ func encodeStatement(f field) string {
 		return fmt.Sprintf("encodeArray(e, x.%s)", f.goName)
 	}
 	if f.Cached {
-		return fmt.Sprintf("e.cached%s(x.%s)", element(f.ObjectType), f.goName)
+		return fmt.Sprintf("e.cached%s(x.%s)", encoderOf(element(f.ObjectType)), f.goName)
 	}
 	return fmt.Sprintf("e.nested%s(x.%s)", encoderOf(element(f.ObjectType)), f.goName)
 }
@@ -222,17 +222,11 @@ var interned = map[string]bool{
 	"Message.groupID": true, "Message.type": true, "Message.userID": true,
 }
 
+// writeDecode writes the decode methods. Each needs a receiver that has its zero value.
 func writeDecode(p *printer, all []structure, _ Spec) {
 	for _, s := range all {
 		p.f("func (x *%s) decode(d *Decoder) {\n", s.name)
-		texts := slices.ContainsFunc(s.fields, func(f field) bool { return f.Wire == "string" })
-		if texts {
-			p.f("\tvar empty EmptyStrings\n")
-		}
 		p.fields(s, "d", decodeStatement)
-		if texts {
-			p.f("\tx.Empty = empty\n")
-		}
 		p.f("}\n\n")
 	}
 }
@@ -254,7 +248,7 @@ func decodeStatement(f field) string {
 		if interned[f.owner] || interned[f.owner+"."+f.Name] {
 			read = "internedString"
 		}
-		call = fmt.Sprintf("%s(&empty, %s)", read, emptyConst(f))
+		call = fmt.Sprintf("%s(&x.Empty, %s)", read, emptyConst(f))
 	case "bytes":
 		call = "bytes()"
 		if f.owner == "Message" {

@@ -44,17 +44,18 @@ func writeObjects(p *printer, all []structure, _ Spec) {
 	writeBodies(p, all, nested)
 }
 
-// encoderOf returns the suffix of the Encoder's nested function for a field type. Only messages and
-// their ids and destinations are frequent enough for a function of their own.
+// encoderOf returns the suffix of the Encoder's nested and cached functions for a field type. Only
+// the types that occur in each message or ack are frequent enough for functions of their own.
 func encoderOf(name string) string {
-	if name == "Message" || name == "MessageId" || slices.Contains(shared, name) {
+	switch name {
+	case "Message", "MessageId", "Destination", "ProducerId", "ConsumerId", "ConnectionId":
 		return name
 	}
 	return "Any"
 }
 
 func writeNested(p *printer, name string) {
-	if encoderOf(name) == name {
+	if encoderOf(name) == name || name == "BrokerId" { // for arrayBrokerId
 		p.f(`func (e *Encoder) nested%[1]s(x *%[1]s) {
 	if x == nil {
 		e.flag(false)
@@ -87,19 +88,21 @@ func writeCached(p *printer, name string) {
 	} else {
 		p.f("func (d *Decoder) cached%s() %s {\n", name, goType)
 		p.f("\tif !d.cache {\n\t\treturn d.nested%s()\n\t}\n", name)
-		p.f("\tx := d.cachedAny()\n\tif x == nil {\n\t\treturn nil\n\t}\n")
-		p.f("\tv, ok := x.(%s)\n", goType)
-		p.f("\tif !ok {\n\t\td.wrongKind(x.TypeID(), %q)\n\t}\n\treturn v\n}\n\n", name)
+		p.f("\tx := d.cachedAny()\n\tv, ok := x.(%s)\n", goType)
+		p.f("\tif !ok && x != nil {\n\t\td.wrongKind(x.TypeID(), %q)\n\t}\n\treturn v\n}\n\n", name)
+	}
+	if encoderOf(name) != name {
+		return
 	}
 	p.f("func (e *Encoder) cached%s(x %s) {\n", name, goType)
-	p.f("\tif !e.cache {\n\t\te.nested%s(x)\n\t\treturn\n\t}\n", encoderOf(name))
+	p.f("\tif !e.cache {\n\t\te.nested%s(x)\n\t\treturn\n\t}\n", name)
 	if strings.HasPrefix(goType, "*") {
 		p.f("\tvar key cacheKey\n\tif x != nil {\n\t\tkey = x.cacheKey()\n\t}\n")
 	} else {
 		p.f("\tkey := e.keyOf(x)\n")
 	}
 	p.f("\tif at, known := e.reference(&key); !known {\n")
-	p.f("\t\te.nested%s(x)\n\t\te.store(&key, at)\n\t}\n}\n\n", encoderOf(name))
+	p.f("\t\te.nested%s(x)\n\t\te.store(&key, at)\n\t}\n}\n\n", name)
 }
 
 
