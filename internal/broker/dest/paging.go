@@ -106,7 +106,6 @@ func (d *Destination) Entries(page []store.Stored) []*queue.Entry {
 			Arrived:    d.r.ArrivalTime(s.Message)}
 		if !s.Spilled { // the temp store has nothing from the previous run
 			e.InDoubtPeers = d.Forwarding.InDoubtPeers(e.Seq)
-			d.Forwarding.Doubts += uint64(len(e.InDoubtPeers))
 			e.MaybeDelivered = !d.Policy.ForgetsDeliveries && d.DeliveredBeforeStart(e.Seq)
 		}
 		entries = append(entries, e)

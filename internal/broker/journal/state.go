@@ -48,8 +48,6 @@ type Forwarding struct {
 	// that they cover. BootAsked has the sequence up to which it has been asked.
 	BootMarks map[message.BrokerID]queue.Marks
 	BootAsked map[message.BrokerID]uint64
-	// Doubts counts the entries that have come into doubt, or were loaded in doubt.
-	Doubts uint64
 	// Exit is the queue's current value, and BootExit the one stored by the previous run.
 	Exit, BootExit Exit
 }

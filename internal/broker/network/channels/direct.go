@@ -68,12 +68,6 @@ func (t *Table) Lists(peer, other message.BrokerID) bool {
 // AreDirect reports whether two neighbours are directly linked with each other.
 func (t *Table) AreDirect(a, b message.BrokerID) bool { return t.Lists(a, b) && t.Lists(b, a) }
 
-// IsDirect reports whether this broker and a neighbour are directly linked.
-func (t *Table) IsDirect(peer message.BrokerID) bool {
-	_, isListed := slices.BinarySearch(t.direct.sent, peer)
-	return isListed && t.Lists(peer, t.rt.ID)
-}
-
 // IsListedByOthers reports whether a second neighbour has a direct link to a broker.
 func (t *Table) IsListedByOthers(broker message.BrokerID) bool {
 	return slices.ContainsFunc(t.ListedBy(broker), func(other message.BrokerID) bool {

@@ -185,7 +185,6 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 		d.Queue.Place(e)
 	case network.InDoubt:
 		e.MarkInDoubt(n.sub.Peer)
-		d.Forwarding.Doubts++
 		n.p.doubts.Note(n.sub.Peer, d.ID)
 	case network.Poisoned:
 		d.Poison(e, "java.lang.Throwable: the peer "+string(n.sub.Peer)+" cannot take the message")

@@ -74,9 +74,8 @@ type SASLCode uint8
 
 // The results that the broker uses.
 const (
-	SASLOK        SASLCode = 0
-	SASLAuth      SASLCode = 1 // the credentials are wrong
-	SASLTransient SASLCode = 4 // the server cannot check them now
+	SASLOK   SASLCode = 0
+	SASLAuth SASLCode = 1 // the credentials are wrong
 )
 
 // SASLOutcome ends the SASL layer.
