@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -12,18 +13,12 @@ import (
 
 // FilesOf returns the files that the bridges of a network connector use for TLS.
 func (b *Broker) FilesOf(n *Network) keystore.Files {
-	if n.TLS != nil {
-		return *n.TLS
-	}
-	return b.TLS
+	return *cmp.Or(n.TLS, &b.TLS)
 }
 
 // FilesFor returns the files that a transport connector uses for TLS.
 func (b *Broker) FilesFor(t *Transport) keystore.Files {
-	if t.TLS != nil {
-		return *t.TLS
-	}
-	return b.TLS
+	return *cmp.Or(t.TLS, &b.TLS)
 }
 
 // SSLContext is a set of files that a broker needs, and where the file asks for them.

@@ -201,11 +201,7 @@ func (mg *management) absentPeerFindings(away []manage.KnownPeer) (all []operate
 func (b *Broker) Leave(ctx context.Context) (isTold bool, err error) {
 	return readLoop(ctx, b, func() bool {
 		b.core.LeaveNetwork()
-		for _, p := range b.core.KnownPeers() {
-			if p.State == network.PeerLinked {
-				return true
-			}
-		}
-		return false
+		isLinked := func(p network.KnownPeer) bool { return p.State == network.PeerLinked }
+		return slices.ContainsFunc(b.core.KnownPeers(), isLinked)
 	})
 }

@@ -193,11 +193,9 @@ func (p *Publisher) afterRoundTrip(peer message.BrokerID, f func()) (hasBridge b
 // forgetAbsentHops drops the states of brokers that have left, which may never return with their
 // ids. Until another link opens, those states hide the end of their temporary destinations.
 func (p *Publisher) forgetAbsentHops() {
-	for hop := range p.mesh.hidden {
-		if !p.channels.Has(hop) && len(p.mesh.routes[hop]) == 0 {
-			delete(p.mesh.hidden, hop)
-		}
-	}
+	maps.DeleteFunc(p.mesh.hidden, func(hop message.BrokerID, _ map[message.BrokerID]*hiding) bool {
+		return !p.channels.Has(hop) && len(p.mesh.routes[hop]) == 0
+	})
 }
 
 // withoutHidden leaves out of a replay the routes that are hidden from a peer.

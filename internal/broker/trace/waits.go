@@ -2,6 +2,7 @@ package trace
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"hopwire/internal/domain/message"
@@ -56,11 +57,7 @@ func (r *Recorder) NoteWait(q Queue, reason message.Reason, arrivedMs int64) {
 
 // EndRound forgets the queues for which NoteWait has not been called since the last EndRound.
 func (r *Recorder) EndRound() {
-	for q, w := range r.waits {
-		if w.round != r.round {
-			delete(r.waits, q)
-		}
-	}
+	maps.DeleteFunc(r.waits, func(_ Queue, w *queueWaits) bool { return w.round != r.round })
 	r.round++
 }
 

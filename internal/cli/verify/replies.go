@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -47,11 +48,7 @@ func (rs *replies) expect(number int, r *request) {
 func (rs *replies) abandon(by *requester) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for number, r := range rs.open {
-		if r.by == by && rs.isAwaited(r) {
-			delete(rs.open, number)
-		}
-	}
+	maps.DeleteFunc(rs.open, func(_ int, r *request) bool { return r.by == by && rs.isAwaited(r) })
 }
 
 func (rs *replies) answer(number int, d ledger.Delivery, refused bool) {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -92,13 +93,9 @@ func (e *Element) Argument(indexOrName string) string {
 // IsHelper reports whether an element of ActiveMQ's namespace only serves Java clients, or
 // something that is reported on its own, such as a JDBC store or a JMS bridge.
 func IsHelper(name string) bool {
-	for _, suffix := range []string{"onnectionFactory", "JDBCAdapter", "JDBCAdaptor", "-jdbc-adapter",
+	suffixes := []string{"onnectionFactory", "JDBCAdapter", "JDBCAdaptor", "-jdbc-adapter",
 		"Bridge", "prefetchPolicy", "redeliveryPolicy", "redeliveryPolicyMap", "reconnectionPolicy",
 		"statements", "filteredKahaDB", "sageCapacity", "DispatchSelector", "destinationEntry",
-		"simpleJmsMessageConvertor", "resourceAdapter", "activationSpec"} {
-		if strings.HasSuffix(name, suffix) {
-			return true
-		}
-	}
-	return false
+		"simpleJmsMessageConvertor", "resourceAdapter", "activationSpec"}
+	return slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(name, s) })
 }

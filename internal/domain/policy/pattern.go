@@ -55,12 +55,8 @@ func matchesRest(pattern string) bool {
 // Covers reports whether wide matches every name that narrow matches.
 func Covers(wide, narrow message.Destination) bool {
 	if narrow.IsComposite() {
-		for _, n := range narrow.Split() {
-			if !Covers(wide, n) {
-				return false
-			}
-		}
-		return true
+		isUncovered := func(n message.Destination) bool { return !Covers(wide, n) }
+		return !slices.ContainsFunc(narrow.Split(), isUncovered)
 	}
 	if wide.IsComposite() {
 		return slices.ContainsFunc(wide.Split(), func(w message.Destination) bool {

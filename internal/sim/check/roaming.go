@@ -1,6 +1,7 @@
 package check
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -109,11 +110,7 @@ func (m *mesh) checkClientIDs() {
 			}
 		}
 	}
-	for id := range m.contested {
-		if consuming[id] < 2 {
-			delete(m.contested, id)
-		}
-	}
+	maps.DeleteFunc(m.contested, func(id string, _ time.Duration) bool { return consuming[id] < 2 })
 	for id, count := range consuming {
 		if count < 2 {
 			continue

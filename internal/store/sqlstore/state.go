@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"fmt"
+	"maps"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -101,11 +102,9 @@ func (st *state) update(p *plan) {
 		if d.dropped {
 			delete(st.dests, id)
 			delete(st.peers, id)
-			for key := range st.windows {
-				if key.dest == id {
-					delete(st.windows, key)
-				}
-			}
+			maps.DeleteFunc(st.windows, func(key windowKey, _ *message.SequenceWindow) bool {
+				return key.dest == id
+			})
 		}
 		if d.hasHeader {
 			st.dests[id] = d.destState
