@@ -141,17 +141,7 @@ func (l *link) waitForSpace(ctx context.Context) error {
 		l.mu.Unlock()
 		return nil
 	}
-	if l.space == nil {
-		l.space = make(chan struct{})
-	}
-	space := l.space
-	l.mu.Unlock()
-	select {
-	case <-space:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return l.unlockAndWait(ctx, &l.space)
 }
 
 // flush waits until all added commands are written.
@@ -161,13 +151,18 @@ func (l *link) flush(ctx context.Context) error {
 		l.mu.Unlock()
 		return nil
 	}
-	if l.idle == nil {
-		l.idle = make(chan struct{})
+	return l.unlockAndWait(ctx, &l.idle)
+}
+
+// unlockAndWait releases l.mu, and then waits until wakeAll is called for waiters.
+func (l *link) unlockAndWait(ctx context.Context, waiters *chan struct{}) error {
+	if *waiters == nil {
+		*waiters = make(chan struct{})
 	}
-	idle := l.idle
+	woken := *waiters
 	l.mu.Unlock()
 	select {
-	case <-idle:
+	case <-woken:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -141,13 +141,8 @@ func (d *deployment) surveyAll(ctx context.Context) error {
 
 // refresh asks a host for the state of its broker.
 func (d *deployment) refresh(ctx context.Context, h *host) error {
-	var s script
-	s.call("report_broker")
-	r, err := s.run(ctx, h.name, d.Timeout)
-	if err != nil {
-		return err
-	}
-	return h.noteBroker(r)
+	_, err := d.runChange(ctx, h, &script{})
+	return err
 }
 
 func (h *host) noteBroker(r reports) error {

@@ -45,6 +45,24 @@ func (s *Script) pauseQueue(l line, n *sim.Node) error {
 func (s *Script) transfer(l line, n *sim.Node) error {
 	request := admin.Request{Action: admin.Move, Queue: destination(l.word(1)),
 		To: destination(l.word(2))}
+	s.apply(n, request, func(r admin.Result) {
+		s.printf("moved %d, left %d that nobody selects", r.Done, r.Rejected)
+	})
+	return nil
+}
+
+// purge deletes a queue's messages as the queue's MBean does, including those that consumers hold.
+func (s *Script) purge(l line, n *sim.Node) error {
+	request := admin.Request{Action: admin.Delete, Queue: destination(l.word(1)),
+		IncludeDelivered: true}
+	s.apply(n, request, func(r admin.Result) {
+		s.printf("purged %d, left %d", r.Done, r.InFlight+r.Transacted+r.InDoubt)
+	})
+	return nil
+}
+
+// apply runs an operator's request on a broker. It prints a refusal, or else calls done.
+func (s *Script) apply(n *sim.Node, request admin.Request, done func(admin.Result)) {
 	core := n.Core()
 	n.Operate(func() {
 		core.Apply(request, func(r admin.Result, err error) {
@@ -52,10 +70,9 @@ func (s *Script) transfer(l line, n *sim.Node) error {
 				s.printf("refused: %v", err)
 				return
 			}
-			s.printf("moved %d, left %d that nobody selects", r.Done, r.Rejected)
+			done(r)
 		})
 	})
-	return nil
 }
 
 func (s *Script) withProducer(l line, do func(*sim.Client, message.Destination)) error {

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"reflect"
-	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -61,23 +60,10 @@ func (s *service) search(ctx context.Context, q *searchQuery) (*huma.StreamRespo
 	if err != nil {
 		return nil, problemOf(err)
 	}
-	if !strings.Contains(q.Accept, eventStream) {
-		result, err := ops.Search(ctx, q.request(q.Limit), nil)
-		if err != nil {
-			return nil, problemOf(err)
-		}
-		return s.jsonResponse(result), nil
-	}
-	return &huma.StreamResponse{Body: func(c huma.Context) {
-		send := openStream(c)
-		result, err := ops.Search(ctx, q.request(q.Limit),
-			func(sofar *operate.SearchResult) { send(frame("progress", sofar)) })
-		if err != nil {
-			send(frame("error", problemOf(err)))
-			return
-		}
-		send(frame("done", result))
-	}}, nil
+	return withProgress(s, q.Accept,
+		func(progress func(*operate.SearchResult)) (*operate.SearchResult, error) {
+			return ops.Search(ctx, q.request(q.Limit), progress)
+		})
 }
 
 func (s *service) export(ctx context.Context, q *MessageQuery) (*huma.StreamResponse, error) {
