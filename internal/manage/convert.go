@@ -141,9 +141,8 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	}
 	for _, r := range e.Refused {
 		x.Refused = append(x.Refused, Refusal{User: r.User, What: r.What, Who: r.Who,
-			Count: r.Count, AgoMs: r.Ago.Milliseconds(), Releases: permissionFor(&r),
-			Groups: r.Groups, Given: r.Given, Right: permissionNames[r.Permission],
-			IsBridge: r.IsBridge})
+			Count: r.Count, AgoMs: r.Ago.Milliseconds(), Releases: permissionFor(&r), Groups: r.Groups,
+			Given: r.Given, Right: permissionNames[r.Permission], IsBridge: r.IsBridge})
 	}
 	return x
 }

@@ -163,10 +163,9 @@ func (m *Map) AllMayCreate(perm access.Permission, d message.Destination) bool {
 
 // weakestUsers returns, for each role that has a permission, a user with only that role. name is
 // that of a group's member. r may be nil.
-func (r *Permissions) weakestUsers(perm access.Permission, name string) []*message.Principal {
-	var users []*message.Principal
+func (r *Permissions) weakestUsers(p access.Permission, name string) (users []*message.Principal) {
 	for ; r != nil; r = r.Users {
-		for _, role := range r.of(perm) {
+		for _, role := range r.of(p) {
 			if r.OfUsers && role != "*" {
 				users = append(users, &message.Principal{Names: []string{role, name}})
 			} else {

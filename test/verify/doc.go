@@ -3,6 +3,5 @@
 // own whose power can be cut. A plain run applies each fault once, and make soak goes on with
 // random ones.
 //
-// Other tests plant each kind of anomaly, and run the command against ActiveMQ and with
-// permissions.
+// Other tests plant each kind of anomaly, and run the command on ActiveMQ and with permissions.
 package verify

@@ -332,9 +332,8 @@ func (d *deployment) refuseUnseen(ctx context.Context) error {
 		d.printIncoming("overwriting", in)
 	case isOn:
 		d.printIncoming("the hosts have", in)
-		return fmt.Errorf("no host was changed, because %s lacks these changes; merge them into the"+
-			" directory with hopwire deploy --fetch %s, or discard them with --overwrite",
-			d.cluster.Dir, d.Dir)
+		return fmt.Errorf("no host was changed, because %s lacks these changes; merge them into it"+
+			" with hopwire deploy --fetch %s, or discard them with --overwrite", d.cluster.Dir, d.Dir)
 	default:
 		d.printIncoming("warning: overwriting", in)
 		terminal.Fprintf(d.out, "warning: %s has not seen these changes; to make hopwire deploy refuse"+

@@ -58,8 +58,7 @@ var pluginElements = []*Element{
 		many("authorizationEntries", Supported,
 			"the permissions of all entries that match a destination add up", "authorizationEntry"),
 		many("entries", Supported, "another name for authorizationEntries", "authorizationEntry"),
-		one("defaultEntry", Supported, "additional permissions on every destination",
-			"authorizationEntry"),
+		one("defaultEntry", Supported, "further permissions on every destination", "authorizationEntry"),
 		one("tempDestinationAuthorizationEntry", Supported, "permissions on temporary destinations. "+
 			"Without it, everyone has all permissions on them", "tempDestinationAuthorizationEntry"),
 	}},

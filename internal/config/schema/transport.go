@@ -295,8 +295,7 @@ var wireFormatOptions = []Attribute{
 	missing("sizePrefixDisabled", Bool, "false",
 		harmless("frames always carry their size, which every client accepts")),
 	attr("maxInactivityDuration", Millis, "30000", Supported,
-		"closes a connection that is unresponsive this long. 0 or less means never").
-		intFrom(math.MinInt32),
+		"closes a connection that is unresponsive this long. 0 or less is never").intFrom(math.MinInt32),
 	attr("maxInactivityDurationInitalDelay", Millis, "10000", Supported,
 		"the delay before the first check for inactivity").intFrom(0),
 	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
