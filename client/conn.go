@@ -417,13 +417,8 @@ func (c *Conn) callLocked(cmd openwire.Command, kind callKind,
 // with c.mu held. open is called before each write of the command, and cancels it by returning an
 // error. changed is called once the command is written.
 func (c *Conn) request(ctx context.Context, cmd openwire.Command, open func() error,
-	changed func(),
-) (openwire.DataStructure, error) {
-	type result struct {
-		answer openwire.DataStructure
-		err    error
-	}
-	results := make(chan result, 1)
+	changed func()) error {
+	result := make(chan error, 1)
 	err := c.withLink(ctx, func(*link) error {
 		if open != nil {
 			if err := open(); err != nil {
@@ -434,7 +429,7 @@ func (c *Conn) request(ctx context.Context, cmd openwire.Command, open func() er
 			if err == nil {
 				err = answerError(answer)
 			}
-			results <- result{answer, err}
+			result <- err
 		})
 		if err != nil {
 			return err
@@ -446,16 +441,16 @@ func (c *Conn) request(ctx context.Context, cmd openwire.Command, open func() er
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	select {
-	case r := <-results:
-		return r.answer, r.err
+	case err := <-result:
+		return err
 	case <-ctx.Done():
 		c.mu.Lock()
 		delete(c.pending, cmd.Base().CommandID)
 		c.mu.Unlock()
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
 }
 

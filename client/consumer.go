@@ -184,7 +184,7 @@ func (k *Consumer) register(ctx context.Context) error {
 	}
 	k.info.ConsumerID = &id
 	c.mu.Unlock()
-	_, err := c.request(ctx, k.info, k.mayRegisterLocked, func() {
+	err := c.request(ctx, k.info, k.mayRegisterLocked, func() {
 		s.consumers = append(s.consumers, k)
 		c.consumers[id] = k
 	})

@@ -145,10 +145,9 @@ func (c *Conn) RemoveDestination(ctx context.Context, d *Destination) error {
 }
 
 func (c *Conn) changeDestination(ctx context.Context, d *Destination, op byte) error {
-	_, err := c.request(ctx, &openwire.DestinationInfo{
+	return c.request(ctx, &openwire.DestinationInfo{
 		ConnectionID: c.id, Destination: d, OperationType: op,
 	}, nil, nil)
-	return err
 }
 
 // TempQueue creates a queue that lives as long as the connection. Only this connection can consume
@@ -171,7 +170,7 @@ func (c *Conn) temp(ctx context.Context, kind byte) (*Destination, error) {
 		ConnectionID: c.id, Destination: d, OperationType: openwire.DestinationAdd,
 	}
 	made := false
-	_, err := c.request(ctx, info, nil, func() {
+	err := c.request(ctx, info, nil, func() {
 		made = true
 		c.temps = append(c.temps, info)
 	})
@@ -214,8 +213,7 @@ func (c *Conn) forgetTempLocked(d *Destination) {
 // Unsubscribe deletes the durable subscription with this name and the connection's client id,
 // including its messages. The subscription must have no consumer.
 func (c *Conn) Unsubscribe(ctx context.Context, name string) error {
-	_, err := c.request(ctx, &openwire.RemoveSubscriptionInfo{
+	return c.request(ctx, &openwire.RemoveSubscriptionInfo{
 		ConnectionID: c.id, SubscriptionName: name, ClientID: c.info.ClientID,
 	}, nil, nil)
-	return err
 }

@@ -130,7 +130,7 @@ func (s *Session) Producer(ctx context.Context, d *Destination, opts ...SendOpti
 		ConnectionID: c.id.Value, SessionID: s.info.SessionID.Value, Value: s.nextChild,
 	}
 	c.mu.Unlock()
-	_, err := c.request(ctx, p.info, func() error { return cmp.Or(s.err, p.err) }, func() {
+	err := c.request(ctx, p.info, func() error { return cmp.Or(s.err, p.err) }, func() {
 		s.producers = append(s.producers, p)
 		c.producers[*p.info.ProducerID] = p
 	})
@@ -187,8 +187,7 @@ func (p *Producer) Send(ctx context.Context, m *Message, opts ...SendOption) err
 	if err != nil {
 		return err
 	}
-	_, err = c.request(ctx, w, p.closeErrLocked, nil)
-	return err
+	return c.request(ctx, w, p.closeErrLocked, nil)
 }
 
 // SendAsync sends a message without waiting for its confirmation, but blocks while the window is

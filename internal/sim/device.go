@@ -19,8 +19,6 @@ type Device struct {
 	Connections []*DeviceConnection
 	// OnConnAck, if set, is called when a connection is accepted.
 	OnConnAck func(sessionPresent bool)
-	// OnDown, if set, is called when a broker ends or refuses the current connection.
-	OnDown func()
 	// OnMessage, if set, is called with each message that is added to Heard.
 	OnMessage func(Publication)
 
@@ -56,14 +54,12 @@ type DeviceSpec struct {
 // DeviceConnection is one connection of a device.
 type DeviceConnection struct {
 	Node     *Node
-	Accepted bool          // the CONNACK has arrived
-	Present  bool          // its Session Present flag
-	Waited   time.Duration // for it
-	Code     byte          // the reason code with which the broker refused or ended the connection
+	Accepted bool // the CONNACK has arrived
+	Present  bool // its Session Present flag
+	Code     byte // the reason code with which the broker refused or ended the connection
 
-	spec  DeviceSpec
-	end   *end
-	since time.Duration
+	spec DeviceSpec
+	end  *end
 }
 
 // Open reports whether neither side has closed the connection.
@@ -104,16 +100,12 @@ func (d *Device) Connect(n *Node, spec DeviceSpec) bool {
 	}
 	name := "client " + d.name
 	s := d.w.cable(name, n.cfg.Name).connect(name, n.cfg.Name)
-	c := &DeviceConnection{Node: n, spec: spec, end: s.ends[0], since: d.w.now}
+	c := &DeviceConnection{Node: n, spec: spec, end: s.ends[0]}
 	d.current, d.Connections = c, append(d.Connections, c)
 	c.end.recv = func(p message.Command) { d.receive(c, p.(*mqttPacket).bytes) }
 	c.end.down = func(error) {
-		if d.current != c {
-			return
-		}
-		d.current = nil
-		if d.OnDown != nil {
-			d.OnDown()
+		if d.current == c {
+			d.current = nil
 		}
 	}
 	id := message.ConnectionID(fmt.Sprintf("ID:%s-%d", d.name, len(d.Connections)))
@@ -240,7 +232,7 @@ func (d *Device) receive(c *DeviceConnection, packet []byte) {
 }
 
 func (d *Device) connAck(c *DeviceConnection, present bool, code byte) {
-	c.Accepted, c.Present, c.Code, c.Waited = code == 0, present, code, d.w.now-c.since
+	c.Accepted, c.Present, c.Code = code == 0, present, code
 	d.w.trace("%s: CONNACK %#x from %s, present: %v", d.name, code, c.Node.cfg.Name, present)
 	if !c.Accepted {
 		return

@@ -166,9 +166,6 @@ func (s *Session) Hello() *Hello { return &s.hello }
 // Options returns the settings of the session's connector.
 func (s *Session) Options() *options.Options { return s.opts }
 
-// URI returns the dialled address, or "" if the link was accepted.
-func (s *Session) URI() string { return s.uri }
-
 // Began returns when the session was created, on the loop's monotonic clock.
 func (s *Session) Began() time.Duration { return s.began }
 

@@ -129,9 +129,6 @@ func (c *Consumer) Demand() network.RemoteDemand {
 	return demand
 }
 
-// Groups returns the hash buckets of the message groups that the consumer holds.
-func (c *Consumer) Groups() *network.Buckets { return &c.groups }
-
 // Stats is a snapshot of a consumer's counters.
 type Stats struct {
 	Dispatched, Acknowledged int64

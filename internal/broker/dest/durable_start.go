@@ -73,20 +73,6 @@ func (s *Durable) beganAfter(t instant) bool {
 	return known && t.mono < s.began.mono && t.wall < s.began.wall
 }
 
-// Age returns how long ago at most the subscription began. It is negative if that is unknown.
-func (s *Durable) Age() time.Duration {
-	if s.began == (instant{}) {
-		return -1
-	}
-	rt := s.Dest.r.rt
-	return max(rt.Look()-s.began.mono, time.Duration(rt.Wall()-s.began.wall)*time.Millisecond)
-}
-
-// Backdate makes the subscription continue one that began age ago, perhaps on another broker. With
-// a negative age, it takes messages of any age.
-func (s *Durable) Backdate(age time.Duration) {
-	s.began = instant{}
-	if rt := s.Dest.r.rt; age >= 0 {
-		s.began = instant{mono: rt.Mono() - age, wall: rt.Wall() - age.Milliseconds()}
-	}
-}
+// ForgetStart makes the subscription take messages of any age. It is for a subscription that
+// continues an earlier one, perhaps on another broker.
+func (s *Durable) ForgetStart() { s.began = instant{} }

@@ -129,7 +129,6 @@ type side struct {
 
 // world is the two brokers.
 type world struct {
-	dir   string
 	sides [2]*side
 }
 
@@ -138,7 +137,7 @@ func newWorld(ctx context.Context, dir string) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &world{dir: dir}
+	w := &world{}
 	for i, name := range []string{"a", "b"} {
 		s := &side{name: name, file: filepath.Join(dir, name+".xml"),
 			url: fmt.Sprintf("tcp://127.0.0.1:%d", ports[i])}

@@ -124,7 +124,6 @@ func readsWhileOpen(t *rapid.T, w World) {
 type fataler interface {
 	Helper()
 	Fatal(...any)
-	Fatalf(string, ...any)
 }
 
 func open(t fataler, w World) store.Store {

@@ -182,7 +182,7 @@ func (s *session) continueFrom(topics []string) {
 	}
 	for _, sub := range s.durableSubscriptions() {
 		if d := s.durable(sub.Durable); d != nil && continued[sub.Topic] {
-			d.Backdate(-1)
+			d.ForgetStart()
 		}
 	}
 }
