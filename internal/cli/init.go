@@ -59,7 +59,6 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 	hasSite := len(c.SecondSite) > 0
 	changes := len(c.Add) > 0 || len(c.Remove) > 0 || c.Renew || c.Update || c.Link != nil ||
 		c.NewAuthority
-	var err error
 	switch {
 	case c.Dir == "":
 		return command.UsageError("the directory name is empty; use . for the current directory")
@@ -78,21 +77,25 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 		return command.UsageError("say how the hosts work together: --replicated, so that messages" +
 			" survive the loss of a host, or --mesh, so that the hosts share the load")
 	case hasHosts:
-		err = c.createCluster(s.Out)
+		return initError(c.createCluster(s.Out))
+	case !changes && !hasSite:
+		return initError(c.writeLocal(s.Out))
+	}
+	existing, err := cluster.Open(c.Dir)
+	switch {
+	case err != nil:
 	case len(c.Add) > 0 || hasSite:
-		err = c.addHosts(ctx, s.Out)
+		err = c.addHosts(ctx, s.Out, existing)
 	case len(c.Remove) > 0:
-		return c.removeHosts(ctx, s.Out)
+		return c.removeHosts(ctx, s.Out, existing)
 	case c.Link != nil:
-		err = c.linkClusters(s.Out)
+		err = c.linkClusters(s.Out, existing)
 	case c.NewAuthority:
-		err = c.replaceAuthority(s.Out)
+		err = c.replaceAuthority(s.Out, existing)
 	case c.Update:
-		err = c.updateFolders(s.Out)
+		err = c.updateFolders(s.Out, existing)
 	case c.Renew:
-		err = c.renewCertificates(s.Out)
-	default:
-		err = c.writeLocal(s.Out)
+		err = c.renewCertificates(s.Out, existing)
 	}
 	return initError(err)
 }

@@ -92,10 +92,11 @@ func warnOfEvenSite(out io.Writer, c *cluster.Cluster) {
 	}
 }
 
-func printCreated(out io.Writer, r cluster.Result) {
+func printChanges(out io.Writer, r cluster.Result) {
 	for _, path := range r.Created {
 		terminal.Fprintln(out, "created", path)
 	}
+	printReplaced(out, r)
 }
 
 func printReplaced(out io.Writer, r cluster.Result) {
@@ -108,18 +109,13 @@ func printReplaced(out io.Writer, r cluster.Result) {
 }
 
 // renewCertificates is hopwire init --renew.
-func (c *initCommand) renewCertificates(out io.Writer) error {
-	existing, err := cluster.Open(c.Dir)
-	if err != nil {
-		return err
-	}
+func (c *initCommand) renewCertificates(out io.Writer, existing *cluster.Cluster) error {
 	now := time.Now()
 	result, err := existing.Renew(c.Alias, now)
 	if err != nil {
 		return err
 	}
-	printCreated(out, result)
-	printReplaced(out, result)
+	printChanges(out, result)
 	terminal.Fprintln(out, "A running broker uses its new host.pem within seconds.")
 	printHowToDeploy(out, existing)
 	terminal.Fprintf(out, "The new certificates last until %s. Applications need no change.\n",
@@ -128,17 +124,12 @@ func (c *initCommand) renewCertificates(out io.Writer) error {
 }
 
 // replaceAuthority is hopwire init --new-authority.
-func (c *initCommand) replaceAuthority(out io.Writer) error {
-	existing, err := cluster.Open(c.Dir)
-	if err != nil {
-		return err
-	}
+func (c *initCommand) replaceAuthority(out io.Writer, existing *cluster.Cluster) error {
 	result, err := existing.NewAuthority(time.Now())
 	if err != nil {
 		return err
 	}
-	printCreated(out, result)
-	printReplaced(out, result)
+	printChanges(out, result)
 	terminal.Fprintln(out, "The hosts keep their certificates, so applications go on working.")
 	printHowToDeploy(out, existing)
 	terminal.Fprintf(out, "BEFORE you renew a certificate or add a host, give all applications the"+
@@ -148,11 +139,7 @@ func (c *initCommand) replaceAuthority(out io.Writer) error {
 }
 
 // linkClusters is hopwire init --link.
-func (c *initCommand) linkClusters(out io.Writer) error {
-	spoke, err := cluster.Open(c.Dir)
-	if err != nil {
-		return err
-	}
+func (c *initCommand) linkClusters(out io.Writer, spoke *cluster.Cluster) error {
 	hub, err := cluster.Open(*c.Link)
 	if err != nil {
 		return err
@@ -162,8 +149,7 @@ func (c *initCommand) linkClusters(out io.Writer) error {
 		return err
 	}
 	for _, result := range []cluster.Result{link.Spoke, link.Hub} {
-		printCreated(out, result)
-		printReplaced(out, result)
+		printChanges(out, result)
 	}
 	terminal.Fprintln(out)
 	if link.Renamed != "" {
@@ -188,13 +174,11 @@ func (c *initCommand) linkClusters(out io.Writer) error {
 }
 
 // addHosts is hopwire init --add, and --second-site for a group that exists.
-func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
-	existing, err := cluster.Open(c.Dir)
-	if err != nil {
-		return err
-	}
+func (c *initCommand) addHosts(ctx context.Context, out io.Writer,
+	existing *cluster.Cluster) error {
 	older := slices.Clone(existing.Hosts)
 	var result cluster.Result
+	var err error
 	if len(c.SecondSite) > 0 {
 		result, err = existing.AddSecondSite(c.SecondSite, time.Now())
 	} else {
@@ -229,11 +213,8 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 }
 
 // removeHosts is hopwire init --remove. The group comes first, because it may refuse.
-func (c *initCommand) removeHosts(ctx context.Context, out io.Writer) error {
-	existing, err := cluster.Open(c.Dir)
-	if err != nil {
-		return initError(err)
-	}
+func (c *initCommand) removeHosts(ctx context.Context, out io.Writer,
+	existing *cluster.Cluster) error {
 	leaving, err := existing.Removable(c.Remove)
 	if err != nil {
 		return initError(err)
@@ -265,17 +246,12 @@ func (c *initCommand) removeHosts(ctx context.Context, out io.Writer) error {
 }
 
 // updateFolders is hopwire init --update.
-func (c *initCommand) updateFolders(out io.Writer) error {
-	existing, err := cluster.Open(c.Dir)
-	if err != nil {
-		return err
-	}
+func (c *initCommand) updateFolders(out io.Writer, existing *cluster.Cluster) error {
 	result, err := existing.Update(time.Now())
 	if err != nil {
 		return err
 	}
-	printCreated(out, result)
-	printReplaced(out, result)
+	printChanges(out, result)
 	terminal.Fprintln(out, "The hosts' directories have the files of",
 		filepath.Join(c.Dir, cluster.SharedFolder))
 	return nil
