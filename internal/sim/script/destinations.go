@@ -144,9 +144,6 @@ func (s *Script) watch(l line) error {
 // converse sends requests one at a time. Each has its own temporary destination, which is deleted
 // when the reply arrives or the wait is over.
 func (s *Script) converse(l line) error {
-	if s.skipsWhileDown(l) {
-		return nil
-	}
 	c, err := s.newClient(l, l.as())
 	if err != nil {
 		return err

@@ -10,14 +10,7 @@ import (
 )
 
 // unsubscribe disconnects an application and removes its durable subscription from a broker.
-func (s *Script) unsubscribe(l line) error {
-	if s.skipsWhileDown(l) {
-		return nil
-	}
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) unsubscribe(l line, n *sim.Node) error {
 	x, err := s.consumer(l.as())
 	if err != nil {
 		return err

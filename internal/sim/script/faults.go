@@ -31,12 +31,8 @@ func (s *Script) between(l line, f func(a, b string)) error {
 	return fmt.Errorf("%q does not name two brokers", pair)
 }
 
-func (s *Script) crash(l line) error {
+func (s *Script) crash(l line, n *sim.Node) error {
 	noticed := l.time("noticed", -1)
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
 	forever := l.cmd == "crash" && l.has("forever")
 	if forever && n.Group() != nil {
 		return fmt.Errorf("another member would take over from %s; cut its links instead", n.Name())
@@ -48,11 +44,7 @@ func (s *Script) crash(l line) error {
 	return nil
 }
 
-func (s *Script) start(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) start(l line, n *sim.Node) error {
 	if l.has("empty") && !n.Up() {
 		n.ReplaceDisk()
 	}
@@ -75,11 +67,11 @@ func (s *Script) backup(l line, n *sim.Node) error {
 	return n.Backup()
 }
 
-func (s *Script) restart(l line) error {
-	if err := s.crash(l); err != nil {
+func (s *Script) restart(l line, n *sim.Node) error {
+	if err := s.crash(l, n); err != nil {
 		return err
 	}
-	return s.start(l)
+	return s.start(l, n)
 }
 
 func (s *Script) stop(l line) error {
@@ -168,16 +160,18 @@ func (s *Script) pause(l line) error {
 	})
 }
 
-// skipsWhileDown reports whether a line with "tries" names a broker that is down or stopping. It
-// then marks the rest of the line as read.
-func (s *Script) skipsWhileDown(l line) bool {
-	n := s.w.Node(l.word(0))
-	if !l.has("tries") || n == nil || n.Up() && !n.Stopping() {
-		return false
+// mayTry lets a verb take the option "tries". With that option, a line is skipped if it names a
+// broker that is down or stopping. The rest of the line then counts as read.
+func mayTry(verb func(*Script, line) error) func(*Script, line) error {
+	return func(s *Script, l line) error {
+		n := s.w.Node(l.word(0))
+		if !l.has("tries") || n == nil || (n.Up() && !n.Stopping()) {
+			return verb(s, l)
+		}
+		l.words()
+		l.rest()
+		return nil
 	}
-	l.words()
-	l.rest()
-	return true
 }
 
 func (s *Script) delay(l line) error {

@@ -6,14 +6,7 @@ import (
 )
 
 // retire acts like hopwire retire on one broker or, with leaving, like the end of a hand-over.
-func (s *Script) retire(l line) error {
-	if s.skipsWhileDown(l) {
-		return nil
-	}
-	n, err := s.running(l.word(0))
-	if err != nil {
-		return err
-	}
+func (s *Script) retire(l line, n *sim.Node) error {
 	if l.has("leaving") {
 		n.Leave(func() {})
 		return nil

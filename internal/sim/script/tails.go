@@ -10,14 +10,10 @@ import (
 
 // tail starts a watcher, in place of an earlier one with the same name, unless the broker is
 // down.
-func (s *Script) tail(l line) error {
+func (s *Script) tail(l line, n *sim.Node) error {
 	name := l.as()
 	spec := sim.TailSpec{From: destination(l.word(1)), Selector: l.option("selector", ""),
 		Stalled: l.has("stalled")}
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
 	if t := s.tails[name]; t != nil {
 		t.Client().Close()
 	}
