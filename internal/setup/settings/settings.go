@@ -223,9 +223,7 @@ func Connector(n *config.Network, link config.Link, compat int) options.Options 
 	if n.Token != nil { // the client's secret is only for the provider
 		o.ByToken, o.RemoteUserName, o.RemotePassword = true, n.Token.ID, ""
 	}
-	if n.ClientIDToken != "" {
-		o.ClientIDToken = n.ClientIDToken
-	}
+	o.ClientIDToken = cmp.Or(n.ClientIDToken, o.ClientIDToken)
 	o.InitialReconnectDelay = n.BackOff.Initial
 	o.MaxReconnectDelay = n.BackOff.Max
 	o.UseExponentialBackOff = n.BackOff.Exponential

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -172,11 +173,7 @@ func (g *game) endSubscription(s *source, at progress) {
 
 // disown frees the message groups of a consumer.
 func (s *source) disown(c *consumer) {
-	for group, owner := range s.owners {
-		if owner == c {
-			delete(s.owners, group)
-		}
-	}
+	maps.DeleteFunc(s.owners, func(_ string, owner *consumer) bool { return owner == c })
 }
 
 func without(all []*sent, excluded ...[]*sent) []*sent {
