@@ -18,7 +18,7 @@ type Selective interface {
 const (
 	// maxIndexes is how many fields of one queue have an index. A further field replaces the one that
 	// was searched longest ago.
-	maxIndexes = 4
+	maxIndexes = 8
 	// IndexBytesPerEntry is the memory that is charged for an entry in an index. A map takes 20 to 40
 	// bytes for it, depending on when it last grew.
 	IndexBytesPerEntry = 48

@@ -17,7 +17,10 @@ var someSelectors = []string{"", "JMSCorrelationID = 'a'", "JMSCorrelationID = '
 	"JMSType = 'x' AND JMSCorrelationID = 'a'", "JMSType = 'y' OR JMSCorrelationID = 'd'",
 	"JMSCorrelationID = 'b' AND JMSPriority = 4", "JMSCorrelationID LIKE 'd%'",
 	"JMSCorrelationID IS NULL", "JMSType = 'x' AND JMSCorrelationID NOT IN ('a', 'b')",
-	"JMSType LIKE 'y' OR JMSCorrelationID LIKE '%c'", "JMSType + JMSCorrelationID = 'yd'"}
+	"JMSType LIKE 'y' OR JMSCorrelationID LIKE '%c'", "JMSType + JMSCorrelationID = 'yd'",
+	"JMSPriority > 4", "JMSExpiration = 0 OR JMSPriority = 9", "JMSDeliveryMode <> 'PERSISTENT'",
+	"JMSType + JMSCorrelationID + JMSPriority + JMSExpiration + JMSDeliveryMode LIKE 'xa4%'",
+	"a = 1 OR b = 1 OR c = 1 OR d = 1 OR e = 1 OR f = 1 OR g = 1 OR h = 1 OR JMSType = 'x'"}
 
 func mustParse(text string) *selector.Selector {
 	s, err := selector.Parse(text)
@@ -119,7 +122,9 @@ func deepWorld(t testing.TB, depth int) *world {
 func TestAfterTheFirstBrowserOnlyMatchesAreRead(t *testing.T) {
 	for _, text := range []string{"n = 4007", "n > 4006 AND n < 4008", "s LIKE 'c-4007-%'",
 		"s LIKE '%-4007-x'", "n % 5000 = 4007", "s + n = 'c-4007-x4007'",
-		"n >= 0 AND (s LIKE 'c-4007-_' OR s IS NULL)"} {
+		"n >= 0 AND (s LIKE 'c-4007-_' OR s IS NULL)", "JMSPriority > 6 OR n = 4007",
+		"n + JMSPriority + JMSExpiration + JMSTimestamp = 4007",
+		"a = 1 OR b = 1 OR c = 1 OR d < 1 OR n = 4007"} {
 		w := deepWorld(t, 5000)
 		w.evictAll()
 		s := &testSub{selector: mustParse(text)}
@@ -254,14 +259,14 @@ func TestOnlyTheFieldsThatWereLastSearchedHaveAnIndex(t *testing.T) {
 	w.indexRoom = 1 << 20
 	w.add(false)
 	w.add(false)
-	for _, field := range []string{"a", "b", "c", "d", "a", "e"} {
+	for _, field := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "a", "i"} {
 		w.attach(&testSub{selector: mustParse(field + " = 1")}, Traits{})
 	}
 	var fields []string
 	for _, x := range w.q.indexes {
 		fields = append(fields, x.field)
 	}
-	if got, want := fmt.Sprint(fields), "[e a d c]"; got != want {
+	if got, want := fmt.Sprint(fields), "[i a h g f e d c]"; got != want {
 		t.Errorf("indexed fields = %s, want %s", got, want)
 	}
 	if want := int64(maxIndexes * 2 * IndexBytesPerEntry); w.indexBytes != want {

@@ -12,7 +12,7 @@ import (
 type Lookup [][]Condition
 
 // MaxConditionFields is how many fields one Condition may read.
-const MaxConditionFields = 3
+const MaxConditionFields = 6
 
 // Condition is a condition on the values of some fields. An equality has one field, and the keys of
 // all values that meet it. Any other condition has a Test, which is quick.
@@ -111,7 +111,8 @@ func IntegerKey(n int64) Key { return Key(n)*0x9e3779b97f4a7c15 + 1 }
 // applications search by and that does not change while a message waits.
 func IsIndexable(field string) bool {
 	switch field {
-	case "JMSCorrelationID", "JMSMessageID", "JMSType", "JMSXGroupID", "JMSTimestamp":
+	case "JMSCorrelationID", "JMSMessageID", "JMSType", "JMSXGroupID", "JMSTimestamp", "JMSPriority",
+		"JMSExpiration", "JMSDeliveryMode":
 		return true
 	}
 	return !strings.HasPrefix(field, "JMS")

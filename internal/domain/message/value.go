@@ -3,6 +3,7 @@ package message
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"unsafe"
 
 	"hopwire/openwire/primitive"
@@ -82,39 +83,58 @@ func (v Value) IsInteger() bool { return v.Kind >= ByteValue && v.Kind <= LongVa
 
 // Value is Field as a Value. It allocates nothing for the usual properties and headers.
 func (v View) Value(name string) Value {
+	var buffer [typicalProperties]propertyOffsets
+	value, _ := v.valueWith(buffer[:0], name)
+	return value
+}
+
+// valueWith is Value for a caller that keeps the offsets of the message's properties. If offsets is
+// empty and name is a property, it finds the offsets first. It returns them for the next call.
+func (v View) valueWith(offsets []propertyOffsets, name string) (Value, []propertyOffsets) {
 	if len(name) > 3 && name[:3] == "JMS" {
 		if value, isHeader := v.header(name); isHeader {
-			return value
+			return value, offsets
 		}
 	}
-	if value, isUsual := usualProperty(v.Properties, name); isUsual {
-		return value
+	if len(offsets) == 0 {
+		offsets = appendOffsets(offsets, v.Properties)
 	}
-	return ValueOf(v.Field(name))
+	value, isUsual := usualProperty(v.Properties, offsets, name)
+	if !isUsual {
+		value = ValueOf(v.Field(name))
+	}
+	return value, offsets
 }
+
+// propertyOffsets says where the name and the primitive.Code of an encoded property begin.
+type propertyOffsets struct{ name, code uint16 }
+
+const (
+	typicalProperties  = 32
+	maxUsualProperties = 256 // limits the memory that a CachedView keeps
+)
 
 // scalarBytes is the size of the values that have a fixed one, by their primitive.Code.
 var scalarBytes = [...]uint8{primitive.CodeNull: 0, primitive.CodeBool: 1, primitive.CodeByte: 1,
 	primitive.CodeChar: 2, primitive.CodeShort: 2, primitive.CodeInt: 4, primitive.CodeLong: 8,
 	primitive.CodeDouble: 8, primitive.CodeFloat: 4}
 
-// usualProperty is a quick primitive.LookupProperty for a well-formed map of numbers, booleans and
-// short strings. isUsual is false for any other map, and for a name or a text beyond ASCII.
-func usualProperty(raw []byte, name string) (v Value, isUsual bool) {
+// appendOffsets appends the offsets of all entries of a well-formed map of numbers, booleans and
+// short strings. For any other map, and for a very large one, it appends nothing.
+func appendOffsets(to []propertyOffsets, raw []byte) []propertyOffsets {
 	const countBytes, lengthBytes = 4, 2
-	if len(raw) < countBytes {
-		return Value{}, len(raw) == 0
+	if len(raw) < countBytes || len(raw) > math.MaxUint16 {
+		return to
 	}
-	var found []byte // the code and the data of the last entry with that name
-	at := countBytes
+	all, at := to, countBytes
 	for n := binary.BigEndian.Uint32(raw); n > 0; n-- {
-		if at+lengthBytes > len(raw) {
-			return v, false
+		if n > maxUsualProperties || at+lengthBytes > len(raw) {
+			return to
 		}
 		nameAt := at + lengthBytes
 		codeAt := nameAt + int(binary.BigEndian.Uint16(raw[at:]))
 		if codeAt >= len(raw) {
-			return v, false
+			return to
 		}
 		at = codeAt + 1
 		switch code := primitive.Code(raw[codeAt]); {
@@ -123,22 +143,28 @@ func usualProperty(raw []byte, name string) (v Value, isUsual bool) {
 		case code == primitive.CodeString && at+lengthBytes <= len(raw):
 			at += lengthBytes + int(binary.BigEndian.Uint16(raw[at:]))
 		default:
-			return v, false
+			return to
 		}
 		if at > len(raw) {
-			return v, false
+			return to
 		}
-		if codeAt-nameAt == len(name) && string(raw[nameAt:codeAt]) == name {
-			found = raw[codeAt:at]
-		}
+		all = append(all, propertyOffsets{name: uint16(nameAt), code: uint16(codeAt)})
 	}
-	if !primitive.ASCII(name) {
+	return all
+}
+
+// usualProperty is a quick primitive.LookupProperty. isUsual is false without offsets, and for a
+// name or a text beyond ASCII.
+func usualProperty(raw []byte, offsets []propertyOffsets, name string) (v Value, isUsual bool) {
+	if len(offsets) == 0 || !primitive.ASCII(name) {
 		return v, false
 	}
-	if found == nil {
-		return Value{}, true
+	for _, at := range slices.Backward(offsets) { // the last entry with a name counts
+		if int(at.code-at.name) == len(name) && string(raw[at.name:at.code]) == name {
+			return decodeUsual(primitive.Code(raw[at.code]), raw[at.code+1:])
+		}
 	}
-	return decodeUsual(primitive.Code(found[0]), found[1:])
+	return Value{}, true
 }
 
 func decodeUsual(code primitive.Code, data []byte) (v Value, isUsual bool) {
@@ -159,7 +185,7 @@ func decodeUsual(code primitive.Code, data []byte) (v Value, isUsual bool) {
 		return Value{Kind: DoubleValue, Bits: int64(order.Uint64(data))}, true
 	case primitive.CodeString:
 		// The encoded properties of a message are replaced, but never changed in place.
-		text := unsafe.String(unsafe.SliceData(data), len(data))[2:]
+		text := unsafe.String(unsafe.SliceData(data), 2+int(order.Uint16(data)))[2:]
 		return Value{Kind: StringValue, Text: text}, primitive.ASCII(text)
 	default:
 		return v, false
@@ -169,13 +195,14 @@ func decodeUsual(code primitive.Code, data []byte) (v Value, isUsual bool) {
 // maxCachedFields limits the search in a CachedView.
 const maxCachedFields = 16
 
-// CachedView is a View that looks each field up only once, for all the selectors that read one
-// message.
+// CachedView is a View that walks the encoded properties only once, and decodes each field only
+// once, for all the selectors that read one message.
 type CachedView struct {
 	View
-	count  int
-	names  [maxCachedFields]string
-	values [maxCachedFields]Value
+	offsets []propertyOffsets
+	count   int
+	names   [maxCachedFields]string
+	values  [maxCachedFields]Value
 }
 
 // Reset makes the view show another message. With the zero View, it keeps no message alive.
@@ -185,6 +212,7 @@ func (c *CachedView) Reset(v View) {
 		c.values[i].Text = ""
 	}
 	c.count = 0
+	c.offsets = c.offsets[:0]
 }
 
 // Value is View.Value.
@@ -194,7 +222,8 @@ func (c *CachedView) Value(name string) Value {
 			return c.values[i]
 		}
 	}
-	v := c.View.Value(name)
+	v, offsets := c.valueWith(c.offsets, name)
+	c.offsets = offsets
 	if c.count < maxCachedFields {
 		c.names[c.count] = name
 		c.values[c.count] = v

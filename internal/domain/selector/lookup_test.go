@@ -51,7 +51,7 @@ func TestALookupFindsEveryValueThatItsSelectorMatches(t *testing.T) {
 }
 
 func TestSelectorsThatNeedAScanHaveNoLookup(t *testing.T) {
-	for _, text := range []string{"", "a + b = c + d", "a = 7 OR JMSExpiration > 1", "1 = 1",
+	for _, text := range []string{"", "a + b + c = d + e + f + g", "a = 7 OR JMSRedelivered", "1 = 1",
 		"JMSXDeliveryCount = 1", "REGEX('x', a)", "a LIKE '" + strings.Repeat("%x", 100) + "'"} {
 		s, err := Parse(text)
 		if err != nil {

@@ -64,7 +64,13 @@ func (g generator) condition(depth int) string {
 // message may have repeated names, and damaged properties.
 func (g generator) message(t *testing.T) message.View {
 	var properties primitive.Map
-	for range g.IntN(7) {
+	count := g.IntN(7)
+	if g.IntN(20) == 0 { // around the limits of the quick search in package message
+		for i := range oneOf(g, 30, 254) {
+			properties = append(properties, primitive.Entry{Key: fmt.Sprint("p", i), Value: int32(i)})
+		}
+	}
+	for range count {
 		properties = append(properties, primitive.Entry{Key: g.name(), Value: oneOf[any](g, nil, true,
 			false, int8(7), int8(-128), int16(7), int16(-7), int32(0), int32(1), int32(7), int32(1<<24+1),
 			int32(math.MinInt32), int64(7), int64(1<<53+1), int64(math.MinInt64), float32(7),

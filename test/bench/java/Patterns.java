@@ -122,8 +122,10 @@ public class Patterns {
             case "pick" -> picks(n -> "number = " + n);
             case "range" -> picks(n -> "number BETWEEN " + n + " AND " + n);
             case "prefix" -> picks(n -> "customer LIKE 'c-" + n + "-%'");
-            case "sum" -> picks(n -> "number + shift = " + (n + 1));
-            case "scan" -> picks(n -> "number + shift + 0 * (amount + due) = " + (n + 1));
+            case "sum" -> picks(n -> "number + shift + 0 * (amount + due) = " + (n + 1));
+            case "or" -> picks(n -> "JMSPriority > 9 OR kind = 'refund' OR source IS NULL"
+                    + " OR region LIKE '%-x' OR customer = 'c-" + n + "-retail'");
+            case "scan" -> picks(n -> "number + JMSXDeliveryCount * 0 = " + n);
             case "browse" -> browse();
             case "poll" -> poll();
             case "ranges" -> subscribersWithRanges();
