@@ -105,7 +105,6 @@ func writeCached(p *printer, name string) {
 	p.f("\t\te.nested%s(x)\n\t\te.store(&key, at)\n\t}\n}\n\n", name)
 }
 
-
 // writeBodies writes the switch that decodes any structure after its type byte, and a function for
 // each structure that needs its own. nested has the structures that are the type of a field.
 func writeBodies(p *printer, all []structure, nested map[string]bool) {
