@@ -83,7 +83,7 @@ func (v Value) IsInteger() bool { return v.Kind >= ByteValue && v.Kind <= LongVa
 
 // Value is Field as a Value. It allocates nothing for the usual properties and headers.
 func (v View) Value(name string) Value {
-	var buffer [typicalProperties]propertyOffsets
+	var buffer [maxUsualProperties]propertyOffsets
 	value, _ := v.valueWith(buffer[:0], name)
 	return value
 }
@@ -109,10 +109,8 @@ func (v View) valueWith(offsets []propertyOffsets, name string) (Value, []proper
 // propertyOffsets says where the name and the primitive.Code of an encoded property begin.
 type propertyOffsets struct{ name, code uint16 }
 
-const (
-	typicalProperties  = 32
-	maxUsualProperties = 256 // limits the memory that a CachedView keeps
-)
+// maxUsualProperties limits the memory for the offsets of one message.
+const maxUsualProperties = 256
 
 // scalarBytes is the size of the values that have a fixed one, by their primitive.Code.
 var scalarBytes = [...]uint8{primitive.CodeNull: 0, primitive.CodeBool: 1, primitive.CodeByte: 1,
@@ -120,7 +118,8 @@ var scalarBytes = [...]uint8{primitive.CodeNull: 0, primitive.CodeBool: 1, primi
 	primitive.CodeDouble: 8, primitive.CodeFloat: 4}
 
 // appendOffsets appends the offsets of all entries of a well-formed map of numbers, booleans and
-// short strings. For any other map, and for a very large one, it appends nothing.
+// short strings. For any other map, and for a very large one, it appends nothing, but the result
+// keeps the capacity that it has gained.
 func appendOffsets(to []propertyOffsets, raw []byte) []propertyOffsets {
 	const countBytes, lengthBytes = 4, 2
 	if len(raw) < countBytes || len(raw) > math.MaxUint16 {
@@ -129,12 +128,12 @@ func appendOffsets(to []propertyOffsets, raw []byte) []propertyOffsets {
 	all, at := to, countBytes
 	for n := binary.BigEndian.Uint32(raw); n > 0; n-- {
 		if n > maxUsualProperties || at+lengthBytes > len(raw) {
-			return to
+			return all[:len(to)]
 		}
 		nameAt := at + lengthBytes
 		codeAt := nameAt + int(binary.BigEndian.Uint16(raw[at:]))
 		if codeAt >= len(raw) {
-			return to
+			return all[:len(to)]
 		}
 		at = codeAt + 1
 		switch code := primitive.Code(raw[codeAt]); {
@@ -143,10 +142,10 @@ func appendOffsets(to []propertyOffsets, raw []byte) []propertyOffsets {
 		case code == primitive.CodeString && at+lengthBytes <= len(raw):
 			at += lengthBytes + int(binary.BigEndian.Uint16(raw[at:]))
 		default:
-			return to
+			return all[:len(to)]
 		}
 		if at > len(raw) {
-			return to
+			return all[:len(to)]
 		}
 		all = append(all, propertyOffsets{name: uint16(nameAt), code: uint16(codeAt)})
 	}

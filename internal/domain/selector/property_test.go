@@ -150,3 +150,26 @@ func TestUsualSelectorsAllocateNothing(t *testing.T) {
 		t.Errorf("%v allocations", allocations)
 	}
 }
+
+func TestNeitherManyNorUnusualPropertiesMakeALookupAllocate(t *testing.T) {
+	var many, unusual message.Message
+	for i := range 200 {
+		p := message.Property{Name: fmt.Sprint("p", i), Value: true}
+		must.OK(t, many.SetProperties(p))
+		must.OK(t, unusual.SetProperties(p))
+	}
+	must.OK(t, unusual.SetProperties(message.Property{Name: "bytes", Value: []byte("x")}))
+	for _, m := range []*message.Message{&many, &unusual} {
+		view := message.View{Message: m}
+		var cached message.CachedView
+		allocations := testing.AllocsPerRun(10, func() {
+			cached.Reset(view)
+			if !isTrue(view.Value("p7")) || !isTrue(cached.Value("p7")) {
+				t.Error("p7 is not found")
+			}
+		})
+		if allocations > 0 {
+			t.Errorf("%v allocations with %d bytes of properties", allocations, len(m.Properties))
+		}
+	}
+}
