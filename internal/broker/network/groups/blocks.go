@@ -19,8 +19,8 @@ import (
 // read, and a census reports a block's order time as if it were that of a message.
 
 const (
-	// indexedBlocks is the size, in blocks, above which the index takes only the messages that are
-	// needed.
+	// indexedBlocks is the size of the index, in multiples of BlockSize, above which only the messages
+	// that are needed soon are indexed.
 	indexedBlocks = 4
 	// maxListed is the most groups that a block lists.
 	maxListed = 256
@@ -35,7 +35,7 @@ type block struct {
 	groups []key
 	// hasManyGroups means that groups is nil because there were too many to list.
 	hasManyGroups bool
-	// isUnknown means that no journal.Span is stored for the range. It may then be of any length.
+	// isUnknown means that no journal.Span is stored for the range, which may then be of any length.
 	isUnknown bool
 	// isPassed means that a subscriber has gone past the block, which must be read to learn its
 	// groups.
@@ -52,9 +52,9 @@ func (b *block) mayHave(k key) bool {
 // blocks is the part of an index that stands for the messages which it does not contain.
 type blocks struct {
 	unread []*block // by sequence
-	// oldestBlocks caches oldestBlock, by the result of startOf.
+	// oldestBlocks caches the results of oldestBlock. The key is startOf(group, band).
 	oldestBlocks map[queue.Place]*block
-	// newest has, for each band, the entries that will form its next block.
+	// newest has, for each band, the most recently added entries, which will form the next block.
 	newest  [message.Bands][]queue.Place
 	reading *reading // nil if no block is being read
 	// requests are the places before which idle subscribers on other brokers wait for a message.
@@ -75,7 +75,7 @@ func (o *order) BlockSize() int { return o.dest.GroupBlockSize() }
 // divideBacklog divides a deep queue into blocks by its stored spans, without reading its messages.
 func (o *order) divideBacklog() {
 	q := o.dest.Queue
-	o.t.pruneSpans(o.dest) // a queue without an order does not delete them as it empties
+	o.t.pruneSpans(o.dest) // without an order, the queue keeps the spans of consumed messages
 	spans := slices.SortedFunc(slices.Values(o.dest.Spans()), func(a, b journal.Span) int {
 		return cmp.Compare(a.From, b.From)
 	})
@@ -94,8 +94,8 @@ func (o *order) divideBacklog() {
 	o.t.Runtime.Soon(o.readAhead)
 }
 
-// addUnknown adds a block about which nothing is stored. At worst its messages have no order times,
-// and are ordered by their positions; see PlaceOf.
+// addUnknown adds a block for a range without a stored span. Its messages may lack order times, so
+// the block's oldest time is derived from its first sequence, as PlaceOf does for such messages.
 func (o *order) addUnknown(from, to uint64) {
 	if o.dest.Queue.MayHaveIn(from, to) {
 		oldest := o.t.clock.timeOf(int64(message.Position(from)))
@@ -155,13 +155,13 @@ func (o *order) oldestBlock(k key, band int) *block {
 	return oldest
 }
 
-// blockBefore returns an unread block that may have p, or an earlier message of its group, or nil.
+// blockBefore returns an unread block that may contain p or an earlier entry of its group, or nil.
 func (o *order) blockBefore(p queue.Place) *block {
 	if b := o.oldestBlock(p.Group, p.Band()); b != nil && b.Oldest <= p.OrderTime {
 		return b
 	}
 	if b := o.blockAt(p.Seq); b != nil && b.mayHave(p.Group) {
-		return b // the entry has its order time from a position on another broker
+		return b // p's order time was derived from its sequence on another broker
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (o *order) mayHaveUnread(k key) bool {
 }
 
 // noteNewest is called before a new entry is indexed. In a deep queue, it makes a block of the
-// preceding entries when there are enough.
+// preceding entries once there are BlockSize of them.
 func (o *order) noteNewest(p queue.Place) {
 	size, newest := o.BlockSize(), &o.newest[p.Band()]
 	if o.dest.Queue.Len() < int64(size) || o.scan != nil {
@@ -185,7 +185,7 @@ func (o *order) noteNewest(p queue.Place) {
 	}
 	if len(*newest) >= size {
 		*newest = slices.DeleteFunc(*newest, o.hasLeft)
-		if len(*newest) > size/2 { // otherwise the block goes on, so that no block is nearly empty
+		if len(*newest) > size/2 { // else keep collecting, so that no block is nearly empty
 			span := spanOf((*newest)[0].Seq, p.Seq, *newest)
 			o.storeSpan(span)
 			if o.isIndexFull() || len(o.unread) > 0 {
@@ -369,7 +369,7 @@ func (o *order) endReading(r *reading) {
 	o.t.Runtime.Soon(o.readAhead)
 }
 
-// offerBlocksAgain is offerAgain for the messages of a group that are not in the index.
+// offerBlocksAgain lets the subscribers reconsider those messages of a group that are in blocks.
 func (o *order) offerBlocksAgain(k key) {
 	if !o.mayHaveUnread(k) {
 		return
@@ -392,7 +392,7 @@ func (o *order) rewindToBlocks(c *queue.Cursor, k key, band int) {
 			continue
 		}
 		first = cmp.Or(first, b)
-		if b.groups == nil { // otherwise each new group would take the subscriber back
+		if b.groups == nil { // read it, or each new group would rewind the subscriber to this block
 			b.isPassed = true
 			o.read(b)
 		}

@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	// maxCensuses is how many censuses a queue runs at once, so that a sender seldom waits for two.
+	// maxCensuses limits a queue's concurrent censuses. With several, a sender seldom waits for a
+	// running census to end before its own begins.
 	maxCensuses = 4
 	// maxAsked limits the groups of one census.
 	maxAsked = 2 * queue.Lookahead
 	// The pause before a census is repeated doubles within these limits while no message moves.
 	minPause = 2 * time.Millisecond
 	maxPause = 250 * time.Millisecond
-	// busyPause limits that pause while another broker reads its store, because senders are waiting.
+	// busyPause limits the pause after an incomplete census or a busy report, because senders wait.
 	busyPause = 20 * time.Millisecond
-	// recheckPause is how often a queue makes sure that its messages go to the right broker.
+	// recheckPause is how often a queue repeats the census for groups that wait for another broker.
 	recheckPause = time.Second
 )
 
@@ -29,15 +30,15 @@ const (
 type censuses struct {
 	running  []*census
 	endedAt  time.Duration
-	expected []message.BrokerID // see leaseForMissing
-	// voidBefore discards the results of the censuses that began before it.
+	expected []message.BrokerID // brokers that should answer the next census, or get a lease
+	// voidBefore marks the results of all censuses that began before it as outdated.
 	voidBefore orderTime
 
 	// These fields collect what the next census will ask.
 	wanted      []key
 	isWanted    map[key]bool
-	hasNews     bool // see noteChange
-	forDeferred bool // it also asks about the deferred entries
+	hasNews     bool // the next query announces a change of consumers or routes
+	forDeferred bool // the next census also covers the groups of the deferred entries
 	isScheduled bool
 
 	senders
@@ -83,13 +84,13 @@ func (o *order) want(k key) {
 	}
 }
 
-// askForDeferred starts a census for a subscriber's first deferred entry, unless one covers it.
+// askForDeferred starts a census for a subscriber's first deferred entry p, if none covers p yet.
 func (o *order) askForDeferred(p queue.Place) {
 	o.groupOf(p.Group)
 	isCovered := slices.ContainsFunc(o.running, func(c *census) bool {
 		return c.covers(p.Group, p.OrderTime)
 	})
-	if !isCovered { // the end of that census offers the entry again
+	if !isCovered { // else the entry is offered again when the running census ends
 		o.forDeferred = true
 		o.schedule()
 	}
@@ -148,7 +149,7 @@ func (o *order) schedule() {
 	o.t.Runtime.Soon(o.begin)
 }
 
-// eachNextDeferred calls f for the messages of groups that each subscriber will take next.
+// eachNextDeferred calls f for each subscriber's next grouped entries, up to limit deferred ones.
 func (o *order) eachNextDeferred(limit int, f func(queue.Place)) {
 	for _, c := range o.dest.Queue.Cursors() {
 		left := limit
@@ -228,10 +229,10 @@ func (o *order) end(c *census, a *answer) {
 	switch {
 	case o.dest.Gone:
 	case isIncomplete, slices.ContainsFunc(a.Reports, func(r report) bool { return r.IsBusy }):
-		// The next census goes around a link that has failed.
+		// Ask again after a pause. The next census avoids a link that has failed.
 		o.hasNews = o.hasNews || (c.hasNews && isIncomplete)
 		if isIncomplete && o.hasOwners && !o.hasMetAll() {
-			o.want(c.groups[0]) // some brokers may not have heard of this one yet
+			o.want(c.groups[0]) // some brokers may not know yet that this broker has a part
 		}
 		o.t.Runtime.After(min(o.nextPause(), busyPause), goOn)
 		return
@@ -247,7 +248,7 @@ func (o *order) apply(c *census, reports []report) {
 	found := map[key][]sighting{}
 	c.hasConsumers = make(map[message.BrokerID]bool, len(reports))
 	hasLeftovers := false
-	// A forward that waits for space looks to its sender like one on a slow link.
+	// If a queue is full, a forward that seems to be on a slow link may really wait for space there.
 	isAnyFull := slices.ContainsFunc(reports, func(r report) bool { return r.IsFull })
 	o.isSpaceShort = isAnyFull ||
 		slices.ContainsFunc(reports, func(r report) bool { return r.IsAtLimit })
@@ -260,12 +261,12 @@ func (o *order) apply(c *census, reports []report) {
 		isRouteOutdated := o.isRouteOutdated(r.Broker, r.Selectors)
 		for _, s := range r.Sightings {
 			s.isRouteOutdated = isRouteOutdated
-			s.IsUnselected = s.IsUnselected || !r.Grants // Release 0.6.0 does not say.
+			s.IsUnselected = s.IsUnselected || !r.Grants // Release 0.6.0, which lacks Grants, never sets it.
 			s.Broker = r.Broker
 			s.heardAt = now
 			s.IsCrossing = s.IsCrossing && !isAnyFull
 			s.Oldest = s.Oldest[:min(len(s.Oldest), message.Bands)]
-			if c.hasAnswered[s.Next] && !c.hasConsumers[s.Next] { // the messages will go on from there
+			if c.hasAnswered[s.Next] && !c.hasConsumers[s.Next] { // Next will pass the messages on
 				s.Next = ""
 			}
 			found[s.Group] = append(found[s.Group], s)
@@ -298,7 +299,7 @@ func (o *order) update(k key, g *group, c *census, found []sighting) {
 	for _, s := range g.sightings {
 		// The messages of a broker that is away keep their turn, as its consumers keep their groups.
 		lasts := o.dest.GroupLease()
-		if s.first() <= g.lastTaken { // the one that it has named has come, and there may be no other
+		if s.first() <= g.lastTaken { // its reported message has arrived, and may have been its last
 			lasts = min(lasts, relinkTime)
 		}
 		if !c.hasAnswered[s.Broker] && o.t.Runtime.Mono()-s.heardAt < lasts {
@@ -309,7 +310,7 @@ func (o *order) update(k key, g *group, c *census, found []sighting) {
 	if g.movedAt == 0 || !slices.EqualFunc(g.sightings, found, isStalled) {
 		g.movedAt = c.askedAt
 		if slices.ContainsFunc(found, func(s sighting) bool { return s.IsUnread }) {
-			o.pause = 0 // that broker reads on only when it is asked
+			o.pause = 0 // the reporting broker reads its next block only when a census asks
 		}
 	}
 	holders, next := g.holders(), g.next

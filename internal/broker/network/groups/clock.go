@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// orderTime is a reading of the logical clock. Above network.MinOrderTime, it has a tick of the
-// network clock and then brokerBits of a hash, so that no two brokers assign the same order time.
+// orderTime is a reading of the logical clock: network.MinOrderTime, plus a tick of the network
+// clock followed by brokerBits of the broker id's hash, so that two brokers' times differ.
 type orderTime = int64
 
 const brokerBits = 9

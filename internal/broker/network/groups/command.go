@@ -20,8 +20,8 @@ const (
 	maxAnswerBytes   = 64 << 20
 )
 
-// command is the JSON of a command. Without an ID, it only shows that the sender takes part and is
-// responsive. With an ID but neither a question nor an answer, it is a marker (flood.go).
+// command is the JSON of a command. Without an ID, it only shows that the sender answers censuses
+// and is responsive. With an ID but neither a query nor an answer, it is a marker (flood.go).
 type command struct {
 	Clock    orderTime `json:"clock"`
 	ID       uint64    `json:"id,omitempty"`
@@ -30,35 +30,37 @@ type command struct {
 	Answer   *answer   `json:"answer,omitempty"`
 	// KnowsParts is set in the first command of a release that implements parties.go and grants.go.
 	KnowsParts bool `json:"parts,omitempty"`
-	IsRelinked bool `json:"relinked,omitempty"` // see Table.noteRelink
-	// Markers are the IDs of several markers; see markers.go.
+	IsRelinked bool `json:"relinked,omitempty"` // a link has opened or closed somewhere
+	// Markers are the IDs of censuses that the sender announces without asking (markers.go).
 	Markers []uint64 `json:"markers,omitempty"`
-	// HasSameAsked means that the question has the same Asked as the last one on the link.
+	// HasSameAsked means that Question.Asked is omitted, as it equals that of the link's last query.
 	HasSameAsked bool `json:"same,omitempty"`
 
-	answeredQueue string // the Queue of the question that Answer answers; it is not sent
+	answeredQueue string // the queue that Answer is about; it is not sent
 }
 
 type question struct {
 	Asker      message.BrokerID   `json:"asker"`
 	Groups     []key              `json:"groups"`         // sorted
-	Held       []key              `json:"held,omitempty"` // those that the asker's consumers have
+	Held       []key              `json:"held,omitempty"` // groups of the asker's own consumers
 	IsOneGroup bool               `json:"exclusive,omitempty"`
-	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
-	AsksAll    bool               `json:"all,omitempty"`     // see order.knowsItsPeers
-	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
-	// Number counts the asker's censuses. Its censuses of this queue below Oldest have ended.
+	HasChanged bool               `json:"changed,omitempty"` // consumers or routes have changed
+	AsksAll    bool               `json:"all,omitempty"`     // ask all neighbours that share the queue
+	Asked      []message.BrokerID `json:"asked"`             // the brokers that are sent the query
+	// Number is this census's serial number at the asker. The asker's censuses of this queue with
+	// numbers below Oldest have ended.
 	Number uint64 `json:"number,omitempty"`
 	Oldest uint64 `json:"oldest,omitempty"`
-	// IsNarrow means that the question goes only toward brokers with a part in the queue (parties.go).
+	// IsNarrow means that the query goes only toward the brokers that have a part in the queue.
 	IsNarrow bool `json:"narrow,omitempty"`
 	// Stalls are the messages at which idle subscribers wait for another broker's unread blocks.
 	Stalls []groupTime `json:"stalls,omitzero"`
-	// Selectors are those of the asker's consumers; see selectors.go.
+	// Selectors are the hashed selectors of the asker's consumers, by which a broker can tell that its
+	// route to the asker is outdated.
 	Selectors []selectorHash `json:"selectors,omitempty"`
 
-	// Sends are the groups for which a sender waits, sorted. Other brokers' send grants for these
-	// groups end, and so does that for the whole queue. With RecallsAll, all their grants end.
+	// Sends are the groups for which a sender waits, sorted. The other brokers lose their send grants
+	// for these groups and for the whole queue. With RecallsAll, they lose all their grants.
 	Sends      []key `json:"sends,omitempty"`
 	RecallsAll bool  `json:"recall,omitempty"`
 	// Claims are the send grants that the asker wants. noGroup stands for the whole queue.
@@ -69,8 +71,8 @@ type question struct {
 	Kept []groupTime `json:"kept,omitzero"`
 }
 
-// isOlder reports whether release 0.6.0 has asked a question or passed it on. Later releases always
-// send Stalls, even if there are none.
+// isOlder reports whether a broker of release 0.6.0 has sent or relayed the query. Later releases
+// always send Stalls, even if there are none.
 func (q *question) isOlder() bool { return q.Stalls == nil }
 
 type groupTime struct {
@@ -94,9 +96,9 @@ type neighbour struct {
 	awaitedBy []*visit
 
 	knowsParts bool
-	hasAsked   bool // since it was last told of a changed link
-	wasAsked   bool // it has been sent the question of a census
-	// askedIn and askedOut are the last question.Asked from the neighbour, and to it.
+	hasAsked   bool // it has sent a query since it was last told of a changed link
+	wasAsked   bool // this broker has sent it a query
+	// askedIn and askedOut are the Asked lists of the last queries from the neighbour and to it.
 	askedIn, askedOut []message.BrokerID
 }
 
@@ -110,7 +112,7 @@ func (n *neighbour) shares(name string) bool {
 	if !n.takesPart || !n.Terms.Permits(d) {
 		return false
 	}
-	// A false answer can hold up the queue, as any of its consumers could.
+	// A false answer can hold up the queue, but so could any user who may consume from that queue.
 	return n.Permissions.Has(access.Read, d) ||
 		(n.Trusted && n.Receives && n.Permissions.Has(access.Write, d))
 }
@@ -118,8 +120,8 @@ func (n *neighbour) shares(name string) bool {
 func (t *Table) send(n *neighbour, x command) {
 	x.Clock = t.clock.next()
 	text, _ := json.Marshal(x) // it cannot fail
-	// A census must see the queue's messages that were sent before it, and no later ones. Its markers
-	// must also precede the responses that follow them.
+	// The command keeps its position among the queue's messages, because a census must see those sent
+	// before it, and no later ones. A marker must also not be overtaken by a later confirmation.
 	order := message.Order{IsBarrier: true}
 	if queue := cmp.Or(x.Queue, x.answeredQueue); queue != "" {
 		order.Follows = queueNamed(queue)
@@ -127,7 +129,8 @@ func (t *Table) send(n *neighbour, x command) {
 	n.SendInParts(commandKind, string(text), order)
 }
 
-// SendClock sends this broker's clock to a spoke that has a new queue, and has missed its censuses.
+// SendClock sends this broker's clock to a spoke that has just created a queue, and so was left out
+// of the censuses that would have advanced the spoke's clock.
 func (t *Table) SendClock(l *channels.Link) {
 	if n := t.byLink[l]; n != nil && t.Runtime.Roaming {
 		t.send(n, command{})
@@ -143,7 +146,7 @@ func (t *Table) linkOpened(l *channels.Link) {
 	t.neighbours = append(t.neighbours, n)
 	t.byLink[l] = n
 	t.send(n, command{KnowsParts: true})
-	t.send(n, command{}) // the greeting of release 0.6.0 keeps its bytes
+	t.send(n, command{}) // release 0.6.0 greets with an empty command, so send that too
 }
 
 func (t *Table) linkClosed(l *channels.Link) {
@@ -180,7 +183,7 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		return false
 	}
 	t.clock.observe(x.Clock, n.Trusted)
-	if !n.takesPart || (n.isOverdue && x.Answer != nil) { // earlier censuses have missed it
+	if !n.takesPart || (n.isOverdue && x.Answer != nil) { // earlier censuses have missed n
 		n.takesPart = true
 		n.isOverdue = false
 		t.linkOpenedAt = t.clock.next()
@@ -189,8 +192,8 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	n.knowsParts = n.knowsParts || x.KnowsParts
 	switch {
 	case x.IsRelinked:
-		// A broker sends this news only to those that have asked it. A peer without a permission for any
-		// queue with groups is never asked, and must not end the send grants of those queues.
+		// A broker sends IsRelinked only to brokers that have queried it. A peer without a permission for
+		// any queue with groups is never queried, and must not end the send grants of those queues.
 		if n.wasAsked {
 			t.noteRelink(n)
 		}

@@ -8,8 +8,8 @@
 //	order time  a message's position among those of its group, from a logical clock
 //	band        the messages of one priority
 //	place       a message's group, order time and sequence in this broker's queue
-//	census      one broker's question to the others about some groups, and their reports
-//	sighting    what a report says of one group: who has it, and its oldest messages
+//	census      the query of one broker (the asker) about some groups, and the others' reports
+//	sighting    what a report says of one group: whether it is consumed there, its oldest messages
 //	owner       the broker whose consumer has a group; a group without one is free
 //	lease       reserves groups for a broker that cannot be asked
 //	send grant  lets a broker confirm the sends to a group without a census
@@ -19,9 +19,10 @@
 // A message gets its order time from its first broker's logical clock (clock.go), and keeps it, in
 // Message.Arrival and queue.Place.OrderTime. Within each band, a group is ordered by these times.
 //
-// In a census, a broker asks the others that have a part in the queue (parties.go) about some
-// groups: does one of your consumers have it, and which is your oldest message of it? The question
-// also advances their clocks. Three rules follow:
+// A broker has a part in a queue while it has a consumer, a message or a recent sender there
+// (parties.go). In a census, a broker asks the others that have a part about some groups: does one
+// of your consumers have it, and which is your oldest message of it? The query also advances their
+// clocks. Three rules follow:
 //
 //  1. With roamingClients, a send is confirmed after a census (senders.go). A send that begins
 //     later thus gets a later order time, on any broker. A broker whose senders stay there holds a
@@ -64,15 +65,15 @@
 //
 // # Files
 //
-//	order.go        the state of a queue and its groups
+//	order.go        the type order, which is the state of one queue and its groups
 //	index.go        its messages, by group and time; search.go finds the oldest that matters
-//	blocks.go       the rest of a deep backlog, which is not in the index
+//	blocks.go       the rest of a deep backlog, in blocks (ranges) that are indexed when needed
 //	spans.go        what is stored about those blocks
-//	subscribers.go  its consumers and routes; lease.go has those that are away
+//	subscribers.go  its consumers, and its routes (bridges' subscriptions); lease.go has absent ones
 //	selectors.go    routes whose selectors are outdated
 //	owner.go        who has a group, and who gets the next
 //	census.go       when to ask, and what to keep; report.go answers, and flood.go carries both
-//	markers.go      keeps a message that moves during a census from being missed
+//	markers.go      markers, which announce a census, so that it misses no message that is moving
 //	excess.go       lets an awaited message into a full queue
 //	stop.go         the groups that stay on a stopped broker
 package groups

@@ -15,7 +15,7 @@ import (
 
 // excess is the part of an order that counts the forwards which have entered a full queue.
 type excess struct {
-	admitted map[orderTime]admission // until they leave the queue
+	admitted map[orderTime]admission // forwards let into the full queue, until they leave it
 	bytesOf  map[message.BrokerID]int64
 	// entering is the last forward that Admits has let in. It may still be dropped as a duplicate.
 	entering admission
@@ -25,6 +25,7 @@ type excess struct {
 	isSpaceShort bool
 }
 
+// admission is a forward that was let into a full queue.
 type admission struct {
 	time  orderTime
 	peer  message.BrokerID
@@ -48,11 +49,11 @@ func (t *Table) Admits(d *dest.Destination, f dest.BlockedForward) bool {
 // awaitsForward reports whether a forward may end the wait of a subscriber.
 func (o *order) awaitsForward(f dest.BlockedForward) bool {
 	m := f.Message
-	if m.Arrival < network.MinOrderTime { // no census has reported it
+	if m.Arrival < network.MinOrderTime { // it has no order time, so no census has reported it
 		return false
 	}
 	hasAllowance := f.IsFirst && o.bytesOf[f.Peer] < f.MaxExcess
-	if hasAllowance && o.hasForwardedLater(m) { // the consumer beyond this broker waits for it
+	if hasAllowance && o.hasForwardedLater(m) { // a consumer on another broker waits for m
 		return true
 	}
 	for _, c := range o.dest.Queue.Cursors() {
@@ -65,8 +66,8 @@ func (o *order) awaitsForward(f dest.BlockedForward) bool {
 		if hasAllowance {
 			return true
 		}
-		// Beyond that allowance, a message enters only if a census has named it as its broker's oldest,
-		// and if it is earlier than the message at which the subscriber waits.
+		// Once the peer has used up MaxExcess, a message enters only if a census has reported it as a
+		// broker's oldest, and if it is earlier than the message at which the subscriber waits.
 		if m.Arrival < p.OrderTime && o.keyOf(m) == p.Group && o.isSighted(p.Group, m.Arrival) {
 			return true
 		}
@@ -108,7 +109,8 @@ func (o *order) isSighted(k key, oldest orderTime) bool {
 	})
 }
 
-// countExcess counts a new entry against its peer's allowance, if Admits has let it in.
+// countExcess adds a new entry to the bytes by which its peer exceeds the queue's limit, if Admits
+// has let the entry in.
 func (o *order) countExcess(p queue.Place) {
 	x := o.entering
 	if x.time != p.OrderTime {
@@ -124,7 +126,7 @@ func (o *order) countExcess(p queue.Place) {
 	o.bytesOf[x.peer] += x.bytes
 }
 
-// uncountExcess frees the allowance of an entry that leaves the queue.
+// uncountExcess subtracts an entry that leaves the queue from its peer's bytes above the limit.
 func (o *order) uncountExcess(p queue.Place) {
 	if x, isAdmitted := o.admitted[p.OrderTime]; isAdmitted {
 		delete(o.admitted, p.OrderTime)

@@ -10,7 +10,7 @@ import (
 )
 
 func (t *Table) nameOf(broker message.BrokerID) string {
-	return cmp.Or(t.Channels.Directory().Name(broker), string(broker)) // It may be no neighbour.
+	return cmp.Or(t.Channels.Directory().Name(broker), string(broker)) // Only neighbours have names.
 }
 
 // Explain implements queue.Order.

@@ -14,51 +14,53 @@ import (
 
 // This file carries a census to all brokers that share its queue, and their reports back.
 //
-// A broker passes a question on to the neighbours that nobody has asked yet, and answers when they
-// have. A full mesh thus needs one round trip. Its other neighbours get a marker, as in the
-// snapshots of Chandy and Lamport: from its first question or marker on, a broker also reports the
-// messages that it has forwarded. So one that moves during a census is in the sender's report or
-// the receiver's. markers.go decides when a marker is sent.
+// A broker passes a query on to the neighbours that nobody has asked yet, and answers when they
+// have answered. A full mesh thus needs one round trip. Its other neighbours get a marker, as in
+// the snapshots of Chandy and Lamport: from its first query or marker on, a broker also reports the
+// messages that it has forwarded. So a message that moves during a census is in the sender's report
+// or the receiver's. markers.go decides when a marker is sent.
 
 const (
-	// signPeriod is how often a broker shows an asker that it is still working on the census. Without
-	// such signs, release 0.6.0 takes a neighbour for unresponsive.
+	// signPeriod is how often a broker sends an asker a keep-alive while it works on the census.
+	// Without keep-alives, release 0.6.0 takes a neighbour for unresponsive.
 	signPeriod = 500 * time.Millisecond
 	// maxVisits limits the censuses that are open for one queue, and the queues that have any.
 	maxVisits = 100_000
 )
 
-// flood is the part of a Table for the censuses of all brokers.
+// flood is the part of a Table that relays censuses, whichever broker has begun them.
 type flood struct {
 	neighbours []*neighbour
 	byLink     map[*channels.Link]*neighbour
 	visits     map[string][]*visit // by queue
-	// ended has the IDs of recent censuses, in two generations.
+	// ended and endedBefore have the IDs of recently answered censuses. At each rotation, ended
+	// replaces endedBefore.
 	ended, endedBefore map[uint64]bool
 	rotatedAt          time.Duration
-	// paths says when each path to a broker with a part was last confirmed; see addPath.
+	// paths says, by pathKey, when a peer was last known to have a part in a queue, or to lead to a
+	// broker that has.
 	paths      map[uint64]time.Duration
-	relinkedAt orderTime // see noteRelink
+	relinkedAt orderTime // when a link last opened or closed anywhere in the network
 
-	begun     uint64                  // see question.Number
-	owed      map[string][]owedMarker // by queue
+	begun     uint64                  // the number of censuses that this broker has begun
+	owed      map[string][]owedMarker // the markers that have not been sent yet, by queue
 	owedTimer loop.Timer
 }
 
-// visit is one broker's state for a census, from the first question or marker until it answers.
+// visit is one broker's state for a census, from the first query or marker until it answers.
 type visit struct {
 	id    uint64
 	queue string
 	timer loop.Timer
 
-	question *question // nil while there have been only markers
+	question *question // nil until the query arrives; a marker may come first
 	awaited  map[*neighbour]*channels.Wait
 	answer   answer
 	done     func(*answer)
 
 	departed     map[key]sighting
 	hadLeftovers bool
-	refused      []key // the claims that this broker has refused
+	refused      []key // the send grants that this broker has refused the asker
 }
 
 func newFlood() flood {
@@ -140,12 +142,13 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	if from.shares(x.Queue) && q.Asker != t.Runtime.ID {
 		v = t.visit(x.ID, x.Queue)
 	}
-	if v == nil || v.question != nil { // the report takes another path
+	if v == nil || v.question != nil { // no report is due, or it goes to another neighbour
 		reply(&answer{})
 		return true
 	}
 	v.begin(q, reply)
-	if !from.Trusted { // any consumer can hold up a group, but not after it has left
+	// Only a trusted peer may announce a stop, which holds groups up even after it has left.
+	if !from.Trusted {
 		q.Kept = nil
 	}
 	if q.Kept != nil {
@@ -164,7 +167,7 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	}
 	if from.AfterDemand == nil {
 		t.passOn(v, from)
-	} else { // the question follows the advisories of the asker's consumers
+	} else { // the query must not overtake the advisories of the asker's consumers
 		from.AfterDemand(q.Asker, func() { t.passOn(v, from) })
 	}
 	return true
@@ -191,7 +194,7 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 			marked = append(marked, n)
 		default:
 			t.await(n, v)
-			if !t.Advisories.IsSpoke(n.Peer) { // else nobody else could ask it
+			if !t.Advisories.IsSpoke(n.Peer) { // no other broker could ask a spoke anyway
 				next.Asked = append(next.Asked, n.Peer)
 			}
 			t.Advisories.WhenAdvertised(n.Peer, func() { t.sendQuestion(n, v, next) })
@@ -207,8 +210,8 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 	}
 }
 
-// sendQuestion leaves out a list of brokers that has not changed. In a large mesh, that list would
-// be most of each question.
+// sendQuestion sends a query to a neighbour. It omits the list of asked brokers if that list is the
+// same as last time, because in a large mesh the list would be most of each query.
 func (t *Table) sendQuestion(n *neighbour, v *visit, q question) {
 	x := command{ID: v.id, Queue: v.queue, Question: &q}
 	x.HasSameAsked = n.knowsParts && slices.Equal(q.Asked, n.askedOut)
@@ -233,20 +236,20 @@ func (t *Table) sendSigns(v *visit, asker *neighbour) {
 	})
 }
 
-// hasBetterLink reports whether a peer gets this broker's advisories only over another link. The
-// question must follow them.
+// hasBetterLink reports whether n's peer gets this broker's advisories only over another link. The
+// query must then take that link, so that it arrives after the advisories.
 func (t *Table) hasBetterLink(n *neighbour, name string) bool {
 	return !n.Receives && slices.ContainsFunc(t.neighbours, func(x *neighbour) bool {
 		return x.Peer == n.Peer && x.Receives && !x.isOverdue && x.shares(name)
 	})
 }
 
-// isSpared reports whether a hub need not ask a spoke. d may be nil.
+// isSpared reports whether a hub may leave the spoke n out of a census. d is the queue, or nil.
 func (t *Table) isSpared(n *neighbour, d *dest.Destination, name string) bool {
 	if d == nil || d.LeasesGroups() || !t.Advisories.IsSpoke(n.Peer) {
 		return t.Advisories.SpokeLacks(n.Peer, name)
 	}
-	o := orderOf(d) // only forwarded messages count
+	o := orderOf(d) // without owners, a spoke matters only if the queue has had a route to it
 	return o == nil || !o.exits[n.Peer]
 }
 
@@ -293,7 +296,7 @@ func (t *Table) recordDeparture(o *order, e *queue.Entry, p queue.Place) {
 	carrier := carrierOf(e)
 	for _, v := range t.visits[o.dest.Name.Name] {
 		if v.question != nil && carrier != nil && carrier.Peer == v.question.Asker {
-			continue // the asker reports last
+			continue // the asker has the message now, and makes its own report last
 		}
 		v.hadLeftovers = v.hadLeftovers || p.OrderTime < o.changedAt
 		if v.question != nil {

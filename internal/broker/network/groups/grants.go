@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file spares a sender that stays on one broker the census for each send.
+// This file has the send grants, which save a sender that stays on one broker a census per send.
 //
 // A broker that holds the send grant for a group confirms the group's messages at once. It claims
 // the grant in a census, and holds it if all other brokers agree. They thereby promise to recall
@@ -18,14 +18,14 @@ import (
 // other brokers. Release 0.6.0 grants nothing.
 
 const (
-	// claimAfter is the number of censuses in a row for its own senders after which a broker claims a
-	// grant. A sender that alternates between brokers would only pay for the recalls.
+	// claimAfter is how many censuses in a row a broker runs for its own senders before it claims a
+	// send grant. If a sender alternates between brokers, a grant would only cost recalls.
 	claimAfter = 3
-	// maxRefusals limits how often claimAfter doubles while claims are refused.
+	// maxRefusals limits how often claimAfter is doubled, once for each refused claim of a grant.
 	maxRefusals = 6
 	// maxGrants limits the groups of one queue for which a broker keeps a sendGrant.
 	maxGrants = 4 * maxAsked
-	// Once in grantsTime, the limit is fewGrants, so that groups which have ended are forgotten.
+	// Once per grantsTime, the limit drops to fewGrants, so that ended groups are forgotten.
 	fewGrants  = 32
 	grantsTime = time.Hour
 )
@@ -33,15 +33,15 @@ const (
 // sendGrant is what a broker knows about the grant for one group, or for the whole queue.
 type sendGrant struct {
 	// claimedAt is the start of the last census in which this broker claimed the grant, and heldFrom
-	// that of the last one in which it won. Each counts if it is later than lostAt.
+	// that of the last one in which it won. Each is valid only if it is later than lostAt.
 	claimedAt, heldFrom, lostAt orderTime
-	// usedAt is the order time of the last message that this broker has confirmed at once.
+	// usedAt is the order time of the last message that this grant has let go without a census.
 	usedAt orderTime
-	// grantedAt is when this broker last gave the grant to another, or 0 if it has recalled it since.
+	// grantedAt is when this broker last agreed to another broker's claim, or 0 after a recall.
 	grantedAt orderTime
 
-	streak, refusals uint8 // see claimAfter
-	// isWanted means that this broker has had a send since another broker last had one.
+	streak, refusals uint8 // in a row: censuses for this broker's senders, and refused claims
+	// isWanted means that a client has sent here since another broker's census last announced a send.
 	isWanted bool
 }
 
@@ -49,12 +49,12 @@ type sendGrant struct {
 type sendGrants struct {
 	whole     sendGrant
 	byGroup   map[key]*sendGrant
-	limitedAt time.Duration // see limitGrants
+	limitedAt time.Duration // when byGroup was last pruned; monotonic
 	// lostAllAt is when all grants of this broker last ended.
 	lostAllAt orderTime
-	// This broker knows all grants of the others if recalledAllAt is later than forgotAt.
+	// If recalledAllAt is later than forgotAt, this broker knows which grants other brokers may hold.
 	recalledAllAt, forgotAt orderTime
-	// hasOlderParty means that a broker in the last census knows no send grants.
+	// hasOlderParty means that the last census reached a broker whose release has no send grants.
 	hasOlderParty bool
 }
 
@@ -67,7 +67,7 @@ func (o *order) holds(r *sendGrant) bool { return r != nil && o.stillCounts(r, r
 
 func (o *order) knowsAllGrants() bool { return o.recalledAllAt > max(o.forgotAt, o.t.relinkedAt) }
 
-// forgetGrants gives up this broker's grants. Its next send recalls all grants of the others.
+// forgetGrants gives up this broker's grants. Its next send recalls all other brokers' grants.
 func (o *order) forgetGrants() {
 	o.forgotAt = o.t.clock.next()
 	o.lostAllAt = o.forgotAt
@@ -79,7 +79,7 @@ func (o *order) forgetGrants() {
 	o.whole.streak = claimAfter
 }
 
-// grantOf returns the grant for a group, or for noGroup that for the whole queue. It may be nil.
+// grantOf returns the send grant for a group, or nil. noGroup selects the whole queue's grant.
 func (o *order) grantOf(k key) *sendGrant {
 	if k == noGroup {
 		return &o.whole
@@ -94,7 +94,7 @@ func (o *order) addGrant(k key) *sendGrant {
 	return o.grantOf(k)
 }
 
-// limitGrants applies maxGrants and fewGrants. It is called before grants are added.
+// limitGrants prunes byGroup if it has reached its limit. It is called before grants are added.
 func (o *order) limitGrants() {
 	now, limit := o.t.Runtime.Mono(), maxGrants
 	if now-o.limitedAt > grantsTime {
@@ -132,7 +132,8 @@ func (o *order) needsRecall(k key) bool {
 	return !o.knowsAllGrants() || o.whole.grantedAt != 0 || (r != nil && r.grantedAt != 0)
 }
 
-// noteSend records a send to a group, so that this broker refuses the next claim that covers it.
+// noteSend records a local send to a group, so that this broker refuses the next claim of a send
+// grant that covers the group.
 func (o *order) noteSend(k key) {
 	r := o.byGroup[k]
 	if r != nil {
@@ -143,7 +144,7 @@ func (o *order) noteSend(k key) {
 	}
 }
 
-// addClaims adds this broker's recall and claims to a question that has Sends.
+// addClaims fills in RecallsAll and Claims (the send grants wanted) in a query that has Sends.
 func (o *order) addClaims(q *question, askedAt orderTime) {
 	q.RecallsAll = !o.knowsAllGrants()
 	if o.hasOlderParty {
@@ -165,8 +166,8 @@ func (o *order) addClaims(q *question, askedAt orderTime) {
 // claims that this broker refuses.
 func (o *order) hearSends(q *question) (refused []key) {
 	now := o.t.clock.next()
-	// Release 0.6.0 does not say whether it asks for a sender. A broker that disagrees about
-	// isOneGroup has other keys.
+	// Release 0.6.0 does not say whether a sender waits for its census, so assume that one does. A
+	// broker that disagrees about isOneGroup has other group keys, so its send ends all grants.
 	hasOtherKeys := q.IsOneGroup != o.isOneGroup
 	if q.RecallsAll || q.isOlder() || (hasOtherKeys && len(q.Sends) > 0) {
 		o.lostAllAt = now
@@ -182,7 +183,7 @@ func (o *order) hearSends(q *question) (refused []key) {
 			r.grantedAt = now
 		}
 	}
-	if o.whole.grantedAt == now { // the asker's messages may now join any group unannounced
+	if o.whole.grantedAt == now { // the asker may now add messages to any group without a census
 		o.hearChange()
 	}
 	for _, k := range append([]key{noGroup}, q.Sends...) {
@@ -206,7 +207,7 @@ func (o *order) settleGrants(c *census, reports []report) {
 		return
 	}
 	noteRecall := func(r *sendGrant) {
-		if r != nil && r.grantedAt < c.askedAt { // a later grant may have followed the recall
+		if r != nil && r.grantedAt < c.askedAt { // a grant given after the census began stands
 			r.grantedAt = 0
 		}
 	}
@@ -236,7 +237,7 @@ func (o *order) settleClaims(c *census, reports []report) {
 		case isRefused[k]:
 			r.lostAt = o.t.clock.next()
 			r.streak = 0
-			if !c.question.RecallsAll { // a first claim is made without knowing of other senders
+			if !c.question.RecallsAll { // a claim made with RecallsAll could not know of other senders
 				r.refusals = min(r.refusals+1, maxRefusals)
 			}
 		default:
@@ -263,8 +264,8 @@ func (o *order) unannounced(groups []key) (all []groupTime) {
 	return all
 }
 
-// hearUnannounced makes isSteady false for a group while a broker other than its origin may have
-// confirmed messages of which this broker has not heard.
+// hearUnannounced handles a report of send grants, under which r's broker may have confirmed
+// messages without a census. A group whose messages come from another broker is then not steady.
 func (o *order) hearUnannounced(c *census, r *report) {
 	for _, u := range r.Unannounced {
 		groups, until := []key{u.Group}, min(u.Time, o.t.clock.next())

@@ -13,28 +13,29 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// index has the queue.Place of a queue's grouped messages, even of those that are only in the
-// store. A place takes about 50 bytes, so most of a deep backlog is left out; see blocks.go.
+// index has the queue.Place of each grouped message of a queue, in memory or only in the store. A
+// place takes about 50 bytes, so most of a deep backlog is left out, and summarized in blocks.
 type index struct {
 	blocks
 	places *tree
 	// forwards has the places of the messages that a bridge has taken. Some may be pending again.
 	forwards *tree
-	// lastLate has, for each band, the last entry that has arrived after a later one of its group.
+	// lastLate has, for each band, the sequence of the last entry that came out of its group's order.
 	lastLate [message.Bands]uint64
-	// skips remembers how far each search has passed unwanted messages. It is valid while the queue's
-	// Changes equal skipsAt.
+	// skips remembers where each search may resume, past the messages that no consumer wants. It is
+	// valid while the queue's Changes equal skipsAt.
 	skips   map[queue.Place]map[search]queue.Place
 	skipsAt uint64
-	// leftovers counts the indexed messages from before order.changedAt.
+	// leftovers counts the indexed messages from before the last change of consumers or routes.
 	leftovers int
-	// awaited has the entries for whose sake a bridge has refused later ones that are not indexed.
+	// awaited has the sequences of entries that a bridge waits for before it takes later entries of
+	// their groups. Those later entries may not be indexed.
 	awaited map[uint64]bool
 	// scan is not nil while the messages of a short queue are being indexed.
 	scan *queue.Browser
 }
 
-// tree has places by group, priority and order time.
+// tree is a set of places, sorted by group, band and order time.
 type tree = btreemap.BTreeMap[queue.Place, struct{}]
 
 // scanSlice is how many entries in memory one event indexes.
@@ -44,9 +45,9 @@ const scanSlice = 10_000
 type state uint8
 
 const (
-	queued    state = iota // or about to be, by a commit
+	queued    state = iota // in this queue, or about to be added by a commit
 	delivered              // to a local consumer
-	forwarded              // or claimed by a bridge, or in doubt
+	forwarded              // sent or claimed by a bridge, or in doubt
 )
 
 // stateOf returns where an entry's message is. e is nil for an entry that is paged out.
@@ -69,8 +70,8 @@ func stateOf(e *queue.Entry) state {
 	return queued
 }
 
-// isIndexed reports whether an entry belongs in the index. Without owners, the messages that have
-// never left their first broker do not: they are in order, and follow those that have left.
+// isIndexed reports whether an entry belongs in the index. In a queue without owners, messages that
+// have never left their first broker do not: they are in order, and follow those that have left.
 func (o *order) isIndexed(e *queue.Entry) bool {
 	return o.hasOwners || len(e.Message.BrokerPath) > 0 || stateOf(e) == forwarded
 }
@@ -107,7 +108,7 @@ func (o *order) continueScan(view *queue.Browser) {
 			o.scan = nil
 			o.dest.Queue.RetryDeferred()
 			return
-		case !o.hasOwners: // no order is promised across a restart, so its pages can wait
+		case !o.hasOwners: // no order is promised across a restart, so skip the stored messages
 			view.Advance(to)
 		default:
 			o.scanStored(view, from, to)
@@ -130,7 +131,7 @@ func (o *order) scanStored(view *queue.Browser, from, to uint64) {
 	})
 }
 
-// loaded indexes an entry that has been paged in, unless its block still stands for it.
+// loaded indexes an entry that has been paged in, unless it is still queued and in an unread block.
 func (o *order) loaded(e *queue.Entry) {
 	if b := o.blockAt(e.Seq); b == nil || !b.mayHave(o.PlaceOf(e).Group) || stateOf(e) != queued {
 		o.enterStored(e)
@@ -159,7 +160,7 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 	late := &o.lastLate[p.Band()]
 	if path := e.Message.BrokerPath; !o.hasOwners && len(path) > 0 {
 		o.entrances[path[len(path)-1]] = true
-		if path[0] == o.self() { // it has come back
+		if path[0] == o.self() { // the message has returned to its first broker
 			*late = max(*late, p.Seq)
 		}
 	}
@@ -172,7 +173,7 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 	if p.Seq+1 == o.dest.Queue.NextSeq(p.Band()) {
 		return
 	}
-	for earlier := range o.before(p) { // it may have arrived while p was only in the store
+	for earlier := range o.before(p) { // earlier may have arrived while p was only in the store
 		if earlier.Seq > p.Seq {
 			*late = max(*late, o.dest.Queue.NextSeq(p.Band())-1)
 		}
@@ -185,15 +186,15 @@ func (o *order) leave(p queue.Place) (had bool) {
 	if _, _, had = o.places.Delete(p); had && p.OrderTime < o.changedAt {
 		o.leftovers--
 	}
-	if o.places.Len() > 0 && o.dest.Queue.Len() == 0 { // the store has lost the others
+	if o.places.Len() > 0 && o.dest.Queue.Len() == 0 { // the store has lost the indexed messages
 		o.places.Clear(false)
 		o.leftovers = 0
 	}
 	return had
 }
 
-// hasLeftovers reports whether there are indexed messages from before order.changedAt, or blocks
-// that may have some.
+// hasLeftovers reports whether the index or a block may have messages from before the last change
+// of consumers or routes.
 func (o *order) hasLeftovers() bool {
 	return o.leftovers > 0 ||
 		slices.ContainsFunc(o.unread, func(b *block) bool { return b.Oldest < o.changedAt })
@@ -232,7 +233,7 @@ func (o *order) hasEntries(k key) bool {
 // offerAgain lets the subscribers reconsider a group's messages, because its owner may have
 // changed.
 func (o *order) offerAgain(k key) {
-	if !o.hasOwners { // its messages were only deferred
+	if !o.hasOwners { // its messages were deferred rather than refused, and are retried anyway
 		return
 	}
 	o.offerBlocksAgain(k)
@@ -241,13 +242,13 @@ func (o *order) offerAgain(k key) {
 		for p := range after(o.places, startOf(k, band)) {
 			_, isPending := q.PendingEntry(p.Seq)
 			if isPending && !q.OfferAgain(p) && p.Seq > o.lastLate[band] {
-				break // the rest is even further back in the queue
+				break // the group's later messages are even further back in the queue
 			}
 		}
 	}
 }
 
-// offerFirstAgain is offerAgain for the pending entry that follows a place.
+// offerFirstAgain lets the subscribers reconsider the group's first pending entry after gone.
 func (o *order) offerFirstAgain(gone queue.Place) {
 	for p := range after(o.places, gone) {
 		if _, isPending := o.dest.Queue.PendingEntry(p.Seq); isPending {
@@ -257,7 +258,7 @@ func (o *order) offerFirstAgain(gone queue.Place) {
 	}
 }
 
-// endWaitFor wakes the bridges that wait for an entry (index.awaited) that is no longer pending.
+// endWaitFor wakes the bridges that wait for the entry at p, which has been taken or removed.
 func (o *order) endWaitFor(p queue.Place) {
 	if o.awaited[p.Seq] {
 		clear(o.awaited)

@@ -14,10 +14,10 @@ import (
 // lease reserves groups for a broker that cannot be asked, because it may be back soon. Consumers
 // advertise the buckets (hash classes) of their groups for this purpose.
 type lease struct {
-	broker  message.BrokerID // "" for any, after this broker's start
+	broker  message.BrokerID // "" in the lease that follows this broker's own start
 	began   orderTime
 	buckets network.Buckets
-	// coversAll reserves all groups at first, because the broker may just have taken any of them.
+	// coversAll reserves all groups at first, because the broker may just have become owner of any.
 	coversAll bool
 }
 
@@ -83,7 +83,7 @@ func (o *order) leaseForMissing(c *census, reports []report) {
 
 func (o *order) addLease(l *lease, length time.Duration) {
 	l.began = o.t.clock.next()
-	o.voidBefore = l.began // a census may show at once that the broker is still there
+	o.voidBefore = l.began // a new census may show at once that the broker is still there
 	o.leases = append(o.leases, l)
 	o.t.Runtime.After(length, func() {
 		lists.Remove(&o.leases, l)
@@ -108,8 +108,8 @@ func (o *order) leaseOfAll() *lease {
 }
 
 // recheckLeasesOf is called when a route to a broker appears. The route may be outdated, so only a
-// census ends the lease. The lease of a hub's summary route ends at once, because no broker answers
-// for it.
+// census ends that broker's lease. If the route stands for all brokers beyond a hub, its lease ends
+// at once, because no broker answers under that id.
 func (o *order) recheckLeasesOf(broker message.BrokerID) {
 	isIts := func(l *lease) bool { return l.broker == broker }
 	if network.IsBeyond(broker) {
@@ -119,7 +119,7 @@ func (o *order) recheckLeasesOf(broker message.BrokerID) {
 	}
 }
 
-// endAnsweredLeases ends the leases of the brokers that have said in a census what they have.
+// endAnsweredLeases ends the leases of the brokers that have reported their groups in a census.
 func (o *order) endAnsweredLeases(c *census) {
 	o.endLeases(c.askedAt, func(l *lease) bool {
 		if l.broker == "" {
@@ -141,8 +141,9 @@ func (o *order) endLeases(at orderTime, ends func(*lease) bool) {
 	}
 }
 
-// advertisedOwner returns a broker that advertises a group's bucket but has not answered a census,
-// or "". It is unresponsive, or older than 0.6.0. Such a broker sends back what it does not own.
+// advertisedOwner returns a broker that advertises the bucket (hash class) of a group but has not
+// answered c, or "". Such a broker is unresponsive or older than 0.6.0, and sends back the messages
+// of groups that it does not own.
 func (o *order) advertisedOwner(k key, g *group, c *census) message.BrokerID {
 	for _, cursor := range o.dest.Queue.Cursors() {
 		if !cursor.Ungrouped {

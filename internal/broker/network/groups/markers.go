@@ -8,18 +8,19 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// A marker only has to reach a neighbour before the confirmation of that neighbour's next message.
-// So a broker sends its markers when such a message arrives, and none over the other links. In a
-// full mesh, a marker for each pair of brokers would be most of a census's cost.
+// A marker tells a neighbour that a census is running. It only has to arrive before the
+// confirmation of that neighbour's next message. So a broker sends its markers when such a message
+// arrives, and none over other links. In a full mesh, a marker for each pair of brokers would
+// otherwise be most of a census's cost.
 
-// maxOwed limits the censuses of one queue whose markers wait. Further markers are sent at once.
+// maxOwed limits the censuses of one queue whose markers are delayed. Further markers go at once.
 const maxOwed = 256
 
 // owedMarker is a census that may still be running, and the neighbours that lack its marker.
 type owedMarker struct {
 	id     uint64
 	asker  message.BrokerID
-	number uint64 // see question.Number
+	number uint64 // the census's serial number at its asker
 	since  time.Duration
 	to     []*neighbour
 }
@@ -57,17 +58,17 @@ func (t *Table) setOwed(queue string, owed []owedMarker) {
 	}
 }
 
-// dropOldMarkers forgets the censuses on which their askers have given up, if they had not ended.
+// dropOldMarkers drops the unsent markers of censuses so old that their askers have given up.
 func (t *Table) dropOldMarkers() {
 	t.owedTimer = nil
-	for queue, owed := range t.owed { // the order has no effect
+	for queue, owed := range t.owed { // the order of iteration has no effect
 		t.setOwed(queue, slices.DeleteFunc(owed, func(m owedMarker) bool {
 			return t.Runtime.Mono()-m.since >= channels.MaxWait
 		}))
 	}
 }
 
-// sendMarkers sends a peer its owed markers, before a message from that peer is added to a queue.
+// sendMarkers sends a peer its delayed markers, before a message from that peer enters a queue.
 func (t *Table) sendMarkers(queue string, peer message.BrokerID) {
 	owed := t.owed[queue]
 	if len(owed) == 0 {
@@ -88,7 +89,7 @@ func (t *Table) sendMarkers(queue string, peer message.BrokerID) {
 	}
 }
 
-// onMarkers begins to record the forwards for the censuses whose questions are still to come.
+// onMarkers begins to record confirmed forwards for the censuses whose queries are still to come.
 func (t *Table) onMarkers(from *neighbour, queue string, ids []uint64) {
 	if !from.shares(queue) || !t.Dests.Exists(queueNamed(queue)) {
 		return

@@ -10,15 +10,15 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// key identifies a group among brokers. Its top byte is the group's network.Bucket.
+// key identifies a group among brokers. Its top byte is the group's hash class, a network.Bucket.
 type key = uint64
 
 const (
 	noGroup    key = 0
-	wholeQueue key = 1 // see order.isOneGroup
+	wholeQueue key = 1 // the group of all messages, for an exclusive consumer
 	hashBits       = 56
 
-	// minSweep is the number of groups from which a queue forgets those that it does not need.
+	// minSweep is the size from which maps such as order.groups are swept of unused entries.
 	minSweep = 4096
 )
 
@@ -39,44 +39,44 @@ type order struct {
 	// lastPlace is the last result of PlaceOf, which one dispatch needs many times.
 	lastPlace queue.Place
 
-	// changedAt is when a change of consumers or routes could last redirect messages.
+	// changedAt is the time of the last change of consumers or routes that could redirect messages.
 	changedAt orderTime
 	// isCalm, which is never set with hasOwners, means that no broker has a forwarded message from
 	// before changedAt. No message then needs a census.
 	isCalm     bool
-	olderPeers int // counts the waits of Table.AwaitOlderPeer
+	olderPeers int // counts the waits for messages to return from peers that answer no census
 
 	subscribers
 	censuses
 	parties
 	sendGrants
 	excess
-	preparesStop     bool // see Table.PrepareStop
-	hasAnnouncedStop bool // see Table.AnnounceStop
+	preparesStop     bool // this broker is about to stop, and reads its blocks to list their groups
+	hasAnnouncedStop bool // the last census before this broker's stop has begun
 }
 
 // group is what this broker knows about one group.
 type group struct {
-	// askedAt and began are the start of the last census, whose results are in sightings.
+	// askedAt (logical) and began (monotonic) are the start of the census that produced sightings.
 	askedAt   orderTime
 	began     time.Duration
 	sightings []sighting
 	movedAt   orderTime // when the oldest messages on other brokers last changed
 
-	sentAt time.Duration // of the last local message for another broker's consumer
+	sentAt time.Duration // when a local producer last sent, while the group had no local consumer
 
 	// id is the group's JMSXGroupID, if the last of its messages has gone to a local consumer.
 	id        string
-	lastTaken orderTime // by a local consumer
+	lastTaken orderTime // the order time of the last message that a local consumer has taken
 	// next is the broker to which the group is going while no consumer has it, or "".
 	next message.BrokerID
-	// proposed is the broker to which the others were told to send the group's later messages, or "".
+	// proposed is the broker that this broker's reports suggest as the free group's owner, or "".
 	proposed message.BrokerID
 	// hasRefusals means that a subscriber has skipped a message because the group had another owner.
 	hasRefusals bool
 
-	// Since steadyFrom, all the group's messages have come by path, and no broker has announced
-	// others.
+	// Since steadyFrom, all the group's messages have come along the brokers in path, and no broker
+	// has announced messages that take another path.
 	path       []message.BrokerID
 	steadyFrom orderTime
 }
@@ -114,8 +114,8 @@ func (o *order) restart(isOneGroup bool) {
 	o.hasNews = o.hasOwners
 }
 
-// keyOf returns the key of a message's group. Without owners, each broker's producers have their
-// own consumer for a group, and so their own key.
+// keyOf returns the key of a message's group. In a queue without owners, each broker chooses a
+// consumer for its own producers' messages, so the key also depends on the message's first broker.
 func (o *order) keyOf(m *message.Message) key {
 	switch {
 	case o.isOneGroup:
@@ -204,7 +204,7 @@ func (o *order) added(e *queue.Entry) {
 		o.enter(e, p)
 	}
 	o.introduce(p.Group)
-	// The entry's census runs while the subscribers work on the messages before it.
+	// Ask early, so that the entry's census runs while the subscribers work on earlier messages.
 	isDueSoon := !o.isCalm && len(q.Cursors()) > 0 && q.Pending() <= queue.Lookahead
 	if !isDueSoon && o.groups[p.Group] == nil {
 		return
@@ -219,8 +219,8 @@ func (o *order) added(e *queue.Entry) {
 	}
 	owner := o.ownerOf(g, e)
 	if o.hasOwners && owner != o.self() && !o.isOneGroup && len(g.path) == 0 {
-		// The group may have been closed through another broker. After a gap, the message waits for a
-		// census. A steady flow of messages goes on while the census runs.
+		// The group may have been closed through another broker. If this is its first message for a
+		// while, the message waits for a census. A continuous flow goes on while the census runs.
 		now := o.t.Runtime.Mono()
 		gap := now - max(g.began, g.sentAt)
 		g.sentAt = now
@@ -270,7 +270,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 		}
 	}
 	opensHere := !c.Network && wasFree && g.hasRefusals
-	closesHere := !c.Network && e.Message.GroupSequence < 0 // a bridge may take the rest now
+	closesHere := !c.Network && e.Message.GroupSequence < 0 // a bridge may take its later messages
 	if opensHere || closesHere || (c.Network && owner == "") {
 		g.hasRefusals = false
 		o.offerAgain(p.Group)
@@ -281,7 +281,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 func (o *order) noteForward(g *group, e *queue.Entry, c *queue.Cursor, owner message.BrokerID) {
 	p := o.PlaceOf(e)
 	if own := o.consumerOf(g); own != nil && o.hasOwners && o.mayTake(own, e) {
-		o.dest.Queue.CloseGroup(g.id) // after a partition, the other side's consumer keeps it
+		o.dest.Queue.CloseGroup(g.id) // after a partition, the remote consumer keeps the group
 	}
 	if owner == "" {
 		owner = brokerOf(c)
@@ -317,7 +317,7 @@ func (o *order) Removed(e *queue.Entry) {
 			!mayHaveRefused {
 			delete(o.groups, p.Group)
 		}
-	case e.Owner == nil && g != nil: // expired or purged; the next may have waited for it
+	case e.Owner == nil && g != nil: // expired or purged; the group's next entry may have waited
 		o.offerFirstAgain(p)
 		if g.hasRefusals {
 			o.offerBlocksAgain(p.Group)

@@ -40,7 +40,7 @@ func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
 	if c := o.consumerOf(g); c != nil && o.mayTake(c, e) {
 		owner = o.self()
 	}
-	// After a partition, two consumers may have the group. All brokers choose the same.
+	// After a partition, two consumers may have the group. By rank, all brokers choose the same owner.
 	for i := range g.sightings {
 		s := &g.sightings[i]
 		wins := owner == "" || rank(s.Group, s.Broker) < rank(s.Group, owner)
@@ -54,7 +54,7 @@ func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
 	return owner
 }
 
-// rank orders brokers, differently for each group.
+// rank breaks the tie between brokers that both have a group. The order differs for each group.
 func rank(k key, broker message.BrokerID) uint64 {
 	const spread = 0x9e3779b97f4a7c15 // ids often differ only in their last letter
 	return addToHash(k, string(broker)) * spread
@@ -68,7 +68,7 @@ const (
 	Unordered Direction = iota // the entry has no group, or its groups have no owners
 	Unowned                    // its group is free
 	ToOwner                    // the subscription leads to the owner
-	Elsewhere                  // it leads to another broker
+	Elsewhere                  // the subscription leads to a broker that is not the owner
 )
 
 // DirectionOf returns the Direction of a subscription for an entry. With ToOwner, the bridge may
@@ -91,12 +91,12 @@ func DirectionOf(d *dest.Destination, s *network.Subscription, e *queue.Entry) D
 	return Elsewhere
 }
 
-// propose returns a broker for a free group whose oldest message waits here, or "". Other brokers
-// can then send their messages ahead, and need not wait for a round trip for each group.
+// propose suggests an owner for a free group whose oldest message waits here, or returns "". Other
+// brokers can then send their messages ahead, and need not wait for a round trip for each group.
 func (o *order) propose(k key, e *queue.Entry) message.BrokerID {
 	hasCrossed := e != nil && len(e.Message.BrokerPath) > 0
 	if !hasCrossed && o.hasChoiceOfOneHop() {
-		return "" // the other messages could not follow if the group went elsewhere
+		return "" // messages sent ahead could not cross again if the group went elsewhere
 	}
 	if e != nil {
 		if to := network.Targets(e.Message); len(to) > 0 && o.mayGoTo(to[0], e) {
@@ -134,7 +134,7 @@ func isOneHop(s *network.Subscription) bool {
 }
 
 // Prefer implements queue.Order. Each broker gets new groups in proportion to its consumers, for as
-// long as it has capacity. The queue divides this broker's share.
+// long as it has capacity. The result -1 leaves the choice of the subscriber to the queue.
 func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 	if !o.hasOwners {
 		return -1
@@ -159,10 +159,10 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 			break
 		}
 		if leadsBack(c, e) {
-			continue // Those consumers have had their share on a broker before this one.
+			continue // An earlier broker on the entry's path has already considered those consumers.
 		}
 		share := max(*o.shareOf(c), o.lastShare)
-		winsTie := !c.Network // which saves a hop
+		winsTie := !c.Network // a local consumer saves a hop
 		if !o.isOutsider(c) && (!hasAny || share < bestShare || (share == bestShare && winsTie)) {
 			best = i
 			bestShare = share
@@ -186,8 +186,8 @@ func leadsBack(c *queue.Cursor, e *queue.Entry) bool {
 	})
 }
 
-// shareOf returns how many groups each consumer behind a subscriber has got. The local ones count
-// together.
+// shareOf returns a subscriber's share: the number of new groups that it has been given, per
+// consumer behind it. All local consumers have one share together.
 func (o *order) shareOf(c *queue.Cursor) *float64 {
 	if !c.Network {
 		return &o.localShare
@@ -195,8 +195,8 @@ func (o *order) shareOf(c *queue.Cursor) *float64 {
 	return &o.subscriberOf(c).share
 }
 
-// countNewGroup adds a free group to the share of the subscriber that takes it. A subscriber that
-// is new, or has been busy, does not catch up on the groups that it has missed.
+// countNewGroup counts a free group for the subscriber that takes it, so that Prefer can balance. A
+// subscriber that is new, or has been busy, does not catch up on the groups that it has missed.
 func (o *order) countNewGroup(c *queue.Cursor, e *queue.Entry) {
 	if o.isChosenByPeer(e) {
 		return
@@ -210,7 +210,8 @@ func (o *order) countNewGroup(c *queue.Cursor, e *queue.Entry) {
 	*share = o.lastShare + 1/float64(consumers)
 }
 
-// isChosenByPeer reports whether another broker has counted an entry toward its consumers' share.
+// isChosenByPeer reports whether an earlier broker on an entry's path has already chosen the broker
+// that gets the entry's group. This broker then leaves that group out of its own balancing.
 func (o *order) isChosenByPeer(e *queue.Entry) bool {
 	to := network.Targets(e.Message)
 	isLeftToHub := len(to) > 0 && network.IsBeyond(to[0])

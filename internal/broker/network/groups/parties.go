@@ -13,9 +13,9 @@ import (
 // queue: a consumer, a message or a recent sender.
 //
 // A broker's first census goes to all brokers. It tells the asker who has a part, and tells the
-// others that the asker has. Later censuses are narrow: they cross only the links that have led to
-// such a broker. If one of these brokers does not answer, or a link has changed anywhere, the next
-// census goes to all brokers again.
+// others that the asker has one. Later censuses are narrow: they cross only the links that have led
+// to a broker with a part. If such a broker does not answer, or a link has changed anywhere, the
+// next census goes to all brokers again.
 //
 // A census to all brokers waits for each link until package channels gives up. A broker behind a
 // stalled link may be taking its first part too, and both brokers would take the same send grant.
@@ -27,10 +27,11 @@ const partTime = 30 * time.Second
 type parties struct {
 	// others has the brokers that have answered or asked since the last census of all brokers.
 	others map[message.BrokerID]party
-	// metAllAt is the start of the last census of all brokers. It counts if it is after meetAllFrom.
+	// metAllAt is the start of the last census of all brokers. Unless it is later than meetAllFrom,
+	// the next census must go to all brokers again.
 	metAllAt, meetAllFrom orderTime
-	partEndsAt            time.Duration // monotonic; see partTime
-	hasMissedParty        bool          // in the last narrow census
+	partEndsAt            time.Duration // when this broker's own part in the queue may end; monotonic
+	hasMissedParty        bool          // a broker with a part missed the last census limited to such
 }
 
 type party struct {
@@ -42,8 +43,8 @@ func (o *order) hasMetAll() bool { return o.metAllAt > max(o.meetAllFrom, o.t.re
 
 func (o *order) keepPart() { o.partEndsAt = o.t.Runtime.Mono() + partTime }
 
-// introduce starts a census that tells the other brokers of this broker's part, if none has yet. It
-// is called for a message that no sender waits for.
+// introduce starts a census that tells all other brokers that this broker has a part in the queue,
+// unless they know. It is called for a message that no sender waits for.
 func (o *order) introduce(k key) {
 	o.keepPart()
 	if o.hasOwners && !o.hasMetAll() && len(o.running) == 0 && !o.isScheduled {
@@ -52,14 +53,14 @@ func (o *order) introduce(k key) {
 	}
 }
 
-// hearOfParty records that the asker of a question has a part in the queue.
+// hearOfParty records that the asker of a census has a part in the queue.
 func (o *order) hearOfParty(asker message.BrokerID) {
 	now := o.t.clock.next()
 	if len(o.others) >= maxVisits {
 		clear(o.others)
 		o.meetAllFrom = now
 	}
-	if !o.others[asker].hasPart && o.metAllAt != 0 { // narrow censuses have left it out
+	if !o.others[asker].hasPart && o.metAllAt != 0 { // earlier censuses have left the asker out
 		o.voidBefore = now
 	}
 	o.others[asker] = party{hasPart: true, since: now}
@@ -81,12 +82,13 @@ func (o *order) notePartiesOf(c *census, a *answer) (hasMissed bool) {
 	for id, p := range o.others {
 		if p.hasPart && !c.hasAnswered[id] {
 			hasMissed = true
-			// A broker that first asked during this census will be reached by the next narrow one.
+			// Ask all brokers next time, unless this is the first miss and the broker's first query arrived
+			// during this census. The path to that broker is known now, so the next census will reach it.
 			if p.since < c.askedAt || o.hasMissedParty {
 				o.meetAllFrom = max(o.meetAllFrom, c.askedAt)
 			}
 		} else {
-			c.hasAnswered[id] = true // its last answer still holds
+			c.hasAnswered[id] = true // it has answered, or had no part when it last did
 		}
 	}
 	o.hasMissedParty = hasMissed
@@ -94,7 +96,7 @@ func (o *order) notePartiesOf(c *census, a *answer) (hasMissed bool) {
 }
 
 // givesUpPart reports whether censuses may leave this broker out from now on. If so, the broker
-// forgets the state that only their questions would keep up to date. d may be nil.
+// forgets the state that only their queries would keep up to date. d may be nil.
 func (t *Table) givesUpPart(d *dest.Destination) bool {
 	if d == nil {
 		return true
@@ -124,13 +126,13 @@ func (t *Table) addPath(queue string, peer message.BrokerID) {
 	if !t.Channels.Has(peer) {
 		return
 	}
-	if len(t.paths) >= maxVisits { // the askers notice which brokers they miss
+	if len(t.paths) >= maxVisits { // an asker that then misses a broker asks all brokers again
 		clear(t.paths)
 	}
 	t.paths[pathKey(queue, peer)] = t.Runtime.Mono()
 }
 
-// isOptional reports whether a narrow census may leave a neighbour out.
+// isOptional reports whether a census that is limited to the brokers with a part may skip n.
 func (t *Table) isOptional(n *neighbour, v *visit) bool {
 	_, isPath := t.paths[pathKey(v.queue, n.Peer)]
 	// A neighbour of an older release may have a part without saying so.
@@ -157,14 +159,14 @@ func (t *Table) notePaths(queue string, from *neighbour, a *answer) {
 	if hasPart {
 		t.addPath(queue, from.Peer)
 	} else if isComplete && t.Runtime.Mono()-t.paths[k] > relinkTime {
-		// A newer path stays, because a message may have arrived there after the answer had left.
+		// A recently confirmed path stays, because a message may have reached the peer after it answered.
 		delete(t.paths, k)
 	}
 }
 
 // noteRelink is called when a link has opened or closed anywhere, so that further brokers may be
-// reachable. from is the neighbour that has said so, or nil. The news goes to the neighbours that
-// have asked this broker.
+// reachable. from is the neighbour that has said so, or nil. noteRelink passes the news on to the
+// neighbours that have queried this broker.
 func (t *Table) noteRelink(from *neighbour) {
 	t.relinkedAt = t.clock.next()
 	for _, n := range t.neighbours {

@@ -20,10 +20,10 @@ type report struct {
 	Broker       message.BrokerID `json:"broker"`
 	Sightings    []sighting       `json:"sightings,omitempty"`
 	HasConsumers bool             `json:"consumers,omitempty"`
-	// Selectors are those of the broker's consumers, if one of them has a group; see selectors.go.
+	// Selectors are the hashed selectors of the broker's consumers, if it owns a queried group.
 	Selectors []selectorHash `json:"selectors,omitempty"`
-	// HasLeftovers means that the broker has forwarded messages from before the last change of
-	// consumers; see isCalm.
+	// HasLeftovers means that the broker still has messages that were forwarded before the last change
+	// of consumers. Only a queue without owners reports it.
 	HasLeftovers bool `json:"leftovers,omitempty"`
 	// IsBusy means that the broker cannot report yet, so the census must be repeated.
 	IsBusy bool `json:"busy,omitempty"`
@@ -31,12 +31,12 @@ type report struct {
 	IsFull bool `json:"full,omitempty"`
 	// IsAtLimit means that the broker's queue has reached a storeLimit.
 	IsAtLimit bool `json:"limit,omitempty"`
-	// IsStopping means that the broker has announced its stop; see stop.go.
+	// IsStopping means that the broker has announced that it is shutting down.
 	IsStopping bool `json:"stopping,omitempty"`
-	// HasNoPart means that the broker need not be asked again until it asks a question itself.
+	// HasNoPart means that the broker need not be asked again until it begins a census itself.
 	HasNoPart bool `json:"idle,omitempty"`
 
-	// Grants means that the broker agrees to the question's Claims, except those in Refused.
+	// Grants means that the broker agrees to the send grants that the asker claims, except Refused.
 	Grants  bool  `json:"grants,omitempty"`
 	Refused []key `json:"refused,omitempty"`
 	// Unannounced has an order time for each of the broker's send grants. Before that time, the broker
@@ -48,30 +48,30 @@ type report struct {
 type sighting struct {
 	Broker message.BrokerID `json:"-"`
 	Group  key              `json:"group"`
-	Holds  bool             `json:"holds,omitempty"` // one of its consumers has the group
+	Holds  bool             `json:"holds,omitempty"` // a consumer on Broker has the group
 	// Oldest has, for each band, the oldest message that the broker's own consumer will not get, or 0.
 	Oldest []orderTime `json:"oldest,omitempty"`
-	// Next is the broker whose consumers will probably get those messages, or "".
+	// Next is the broker whose consumers will probably get the messages in Oldest, or "".
 	Next message.BrokerID `json:"next,omitempty"`
-	// Via is the neighbour that will relay those messages to Next, or "".
+	// Via is the neighbour that will relay the messages in Oldest to Next, or "".
 	Via message.BrokerID `json:"via,omitempty"`
-	// HasUnwanted means that messages are left out because no consumer selects them.
+	// HasUnwanted means that Oldest ignores some messages, because no consumer selects them.
 	HasUnwanted bool `json:"unwanted,omitempty"`
 	// IsUnselected means that the oldest message cannot go to any consumer of the asker.
 	IsUnselected bool `json:"unselected,omitempty"`
-	// IsPaused means that an operator keeps the messages from moving.
+	// IsPaused means that the messages are in a paused queue, or wait for a stopped broker.
 	IsPaused bool `json:"paused,omitempty"`
-	// Stopped, with IsPaused, is the stopped broker for which they wait, or "".
+	// Stopped, with IsPaused, is the stopped broker for which the messages wait, or "".
 	Stopped message.BrokerID `json:"stopped,omitempty"`
-	// IsCrossing means that the oldest message is on a responsive link, or waits only for its turn
-	// there.
+	// IsCrossing means that the oldest message is being sent over a responsive link, or waits only for
+	// capacity on that link.
 	IsCrossing bool `json:"crossing,omitempty"`
 	// IsUnread means that Oldest has the order time of a block, which may have no message of the
 	// group.
 	IsUnread bool `json:"unread,omitempty"`
 
 	heardAt         time.Duration
-	isRouteOutdated bool // see order.isRouteOutdated
+	isRouteOutdated bool // the local route to Broker lacks a selector that Broker has named
 }
 
 func (s *sighting) oldest(band int) orderTime {
@@ -141,7 +141,7 @@ func (g *group) holders() (all []message.BrokerID) {
 	return all
 }
 
-// hear updates the queue's state from another broker's question.
+// hear updates the queue's state from another broker's query.
 func (o *order) hear(q *question) {
 	if q.IsOneGroup && !o.isOneGroup && o.hasOwners && len(o.dest.Queue.Cursors()) == 0 {
 		o.restart(true)
@@ -157,7 +157,7 @@ func (o *order) hear(q *question) {
 			g.steadyFrom = o.t.clock.next()
 		}
 	}
-	for _, k := range q.Held { // its messages must not wait here for a busy consumer
+	for _, k := range q.Held { // these groups' messages go to the asker, and must not wait here
 		g := o.groups[k]
 		if (g == nil || !slices.Contains(g.holders(), q.Asker)) && o.hasQueued(k) {
 			o.ask(k)
@@ -181,7 +181,7 @@ func (o *order) hearStalls(q *question) {
 	for _, s := range q.Stalls {
 		request(s.Group, s.Time)
 	}
-	if q.isOlder() { // release 0.6.0 does not say what it waits for
+	if q.isOlder() { // release 0.6.0 sends no Stalls, so read for all its groups
 		for _, k := range q.Groups {
 			request(k, never)
 		}
@@ -198,7 +198,7 @@ type asker struct {
 	mayWantAll bool
 }
 
-// report answers a question, which may be this broker's own.
+// report returns this broker's report for a census, which may be its own.
 func (o *order) report(v *visit) report {
 	q := v.question
 	r := report{Broker: o.self(), HasLeftovers: !o.hasOwners && (o.hasLeftovers() || v.hadLeftovers)}
@@ -230,7 +230,7 @@ func (o *order) report(v *visit) report {
 			}
 		}
 		if network.IsBeyond(s.Next) && q.Asker != o.self() {
-			s.Next = "" // the hub will choose
+			s.Next = "" // Next only stood for the brokers beyond a hub, which will choose among them
 		}
 		if s.Holds || s.HasUnwanted || len(s.Oldest) > 0 {
 			r.Sightings = append(r.Sightings, s)
@@ -261,7 +261,8 @@ func (o *order) sight(s *sighting, by asker, p queue.Place, e *queue.Entry) {
 	s.add(p)
 }
 
-// isCrossing returns the value for sighting.IsCrossing. e is nil if it is paged out.
+// isCrossing reports whether an entry is being sent over a responsive link, or waits only for
+// capacity on a link toward next. e is nil if the entry is paged out.
 func (o *order) isCrossing(e *queue.Entry, next message.BrokerID) bool {
 	return slices.ContainsFunc(o.dest.Queue.Cursors(), func(c *queue.Cursor) bool {
 		if !c.Network || o.isOutsider(c) {
@@ -272,7 +273,7 @@ func (o *order) isCrossing(e *queue.Entry, next message.BrokerID) bool {
 		if !waitsForLink && (e == nil || !c.Holds(e)) {
 			return false
 		}
-		// Release 0.6.0 would not say if its queue were full.
+		// Ignore a neighbour of release 0.6.0, which would not report that its queue is full.
 		return slices.ContainsFunc(o.t.neighbours, func(n *neighbour) bool {
 			return n.Peer == subscriptionOf(c).Peer && n.knowsParts && !n.isOverdue
 		})
@@ -299,7 +300,8 @@ func (o *order) isUnderWay(e *queue.Entry, asked []message.BrokerID) bool {
 	})
 }
 
-// sightOthers adds to a sighting the other messages that a consumer elsewhere may have to wait for.
+// sightOthers adds to a sighting whether a local consumer has the group, and the messages other
+// than forwards that a consumer elsewhere may have to wait for.
 func (o *order) sightOthers(s *sighting, by asker) {
 	holder, takesAll := o.holderOf(s.Group)
 	s.Holds = holder != nil
@@ -308,7 +310,7 @@ func (o *order) sightOthers(s *sighting, by asker) {
 	}
 	q := o.dest.Queue
 	for band := range q.Bands() {
-		// With owners, a delivered message's consumer holds the group, or the group is closed.
+		// With owners, delivered messages do not count: their consumer has the group, or it is closed.
 		x := search{start: startOf(s.Group, band), except: holder, withDelivered: !o.hasOwners,
 			withUnselected: by.mayWantAll}
 		p, found, passedAny := o.firstWanted(x)
@@ -330,7 +332,7 @@ func (o *order) sightOthers(s *sighting, by asker) {
 		s.IsUnread = true
 		s.IsPaused = false // the asker waits until this broker knows which message is paused
 	}
-	if s.Stopped != "" { // the asker relies on this broker to notice the return
+	if s.Stopped != "" { // repeat the census, as the asker relies on this broker to see Stopped return
 		o.groupOf(s.Group)
 		o.recheck(s.Group)
 	}
@@ -345,7 +347,8 @@ func (o *order) holderOf(k key) (holder *queue.Cursor, takesAll bool) {
 	return holder, holder.Exclusive.On || holder.Sub.(dest.Consumer).Info().Selector == ""
 }
 
-// reportedBlock returns the block that stands for a group's oldest message in a report, or nil.
+// reportedBlock returns the unread block whose oldest order time a report gives for a group, or nil
+// if the index has an older message, or no block matters.
 func (o *order) reportedBlock(k key, band int) *block {
 	b := o.oldestBlock(k, band)
 	if b == nil || o.wantsNone() {

@@ -6,21 +6,21 @@ import (
 	"hopwire/internal/broker/queue"
 )
 
-// This file finds the oldest message of a group that is likely to move on. A message that no
-// consumer wants must keep no other waiting, and there may be any number of them.
+// This file finds the oldest message of a group that some consumer wants. Messages that no consumer
+// wants must not keep later messages waiting, and there may be any number of them.
 
-// minSkip is the number of unwanted entries from which a search remembers that it has passed them.
+// minSkip is how many unwanted entries a search passes before it saves its position for next time.
 const minSkip = 16
 
 // search describes the entries to look for, in one group and band.
 type search struct {
 	start          queue.Place
-	except         *queue.Cursor // if not nil, a consumer whose messages do not count
+	except         *queue.Cursor // if not nil, ignore the messages that this consumer can take
 	withDelivered  bool
-	withUnselected bool // also the messages that no known consumer selects
+	withUnselected bool // also find the messages that no known consumer selects
 }
 
-// firstWanted returns the first entry of a search, and whether it has passed an unwanted one.
+// firstWanted returns the first entry that matches x, and whether it has skipped unwanted entries.
 func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool) {
 	q := o.dest.Queue
 	if o.wantsNone() {
@@ -40,7 +40,7 @@ func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool)
 		switch state := stateOf(e); {
 		case state == delivered && x.withDelivered, state == queued && o.isWantedIn(x, p, e):
 			return p, true, passedAny
-		case state != queued: // it may become pending again
+		case state != queued: // the entry may become pending again, so later searches must see it
 			maySkip = maySkip && state == delivered && x.except != nil
 			continue
 		}
@@ -53,7 +53,8 @@ func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool)
 	return first, false, passedAny
 }
 
-// wantsNone reports whether no message of the queue is likely to move on.
+// wantsNone reports whether no message of the queue is likely to be dispatched, because the queue
+// is paused or has no subscribers.
 func (o *order) wantsNone() bool {
 	q := o.dest.Queue
 	// After a recent change of links or routes, a route may be about to appear.
@@ -61,8 +62,8 @@ func (o *order) wantsNone() bool {
 	return (q.Suspended() && !o.waitsForPause()) || (len(q.Cursors()) == 0 && !expectsRoute)
 }
 
-// waitsForPause reports whether the messages of a paused queue keep their turn. A single broker
-// would dispatch none of the later ones either.
+// waitsForPause reports whether later messages on other brokers wait for those of a paused queue. A
+// single broker would not dispatch the later messages either.
 func (o *order) waitsForPause() bool { return o.hasOwners && o.t.Runtime.Roaming }
 
 func (o *order) addSkip(x search, to queue.Place) {
@@ -72,7 +73,7 @@ func (o *order) addSkip(x search, to queue.Place) {
 	o.skips[x.start][x] = to
 }
 
-// rewindSkips moves index.skips back before a newly indexed place, so that searches find it.
+// rewindSkips moves the searches' saved positions back before p, which has just been indexed.
 func (o *order) rewindSkips(p queue.Place) {
 	skips := o.skips[startOf(p.Group, p.Band())]
 	for x, to := range skips {
@@ -98,7 +99,7 @@ func (o *order) isWantedIn(x search, p queue.Place, e *queue.Entry) bool {
 	})
 }
 
-// oldestQueued returns the oldest order time among a group's wanted entries in the index.
+// oldestQueued returns the oldest order time among a group's indexed entries that a consumer wants.
 func (o *order) oldestQueued(k key) orderTime {
 	oldest := never
 	for band := range o.dest.Queue.Bands() {
@@ -109,8 +110,8 @@ func (o *order) oldestQueued(k key) orderTime {
 	return oldest
 }
 
-// hasQueued reports whether a group has wanted entries in the index, or in a block that lists the
-// group. A block without a list counts only if a subscriber has passed it.
+// hasQueued reports whether a group has indexed entries that a consumer wants, or entries in a
+// block. A block that does not list its groups counts only if a subscriber has passed it.
 func (o *order) hasQueued(k key) bool {
 	for band := range o.dest.Queue.Bands() {
 		b := o.oldestBlock(k, band)

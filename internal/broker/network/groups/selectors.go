@@ -9,11 +9,11 @@ import (
 )
 
 // A census may take a faster path than the advisory of a new selector. A broker would then conclude
-// from an outdated route that no consumer wants a message. So the asker and the holders of groups
+// from an outdated route that no consumer wants a message. So the asker and the owners of groups
 // name their selectors, and a broker whose route lacks one of these draws no such conclusion.
 
-// maxNamedSelectors is how many selectors a broker names. Advisories keep their order, so a route
-// that has the selectors of the newest consumers has the others too.
+// maxNamedSelectors limits the selectors in a query or report. Advisories keep their order, so a
+// route that has the selectors of the newest consumers also has those of the older consumers.
 const maxNamedSelectors = 16
 
 // selectorHash stands for the text of a selector. It is 0 for a consumer without a selector.
@@ -35,7 +35,7 @@ func (o *order) ownSelectors() (hashes []selectorHash) {
 	return hashes
 }
 
-// hasSelectors reports whether there is a route to a broker, which takes only selected messages.
+// hasSelectors reports whether a broker has a route, and all consumers there have selectors.
 func (o *order) hasSelectors(broker message.BrokerID) bool {
 	cursors := o.routeTo(broker).cursors
 	return len(cursors) > 0 && !slices.ContainsFunc(cursors, func(c *queue.Cursor) bool {
@@ -61,11 +61,12 @@ func (o *order) isRouteOutdated(broker message.BrokerID, named []selectorHash) b
 		hash := hashOfSelector(text)
 		missing = slices.DeleteFunc(missing, func(h selectorHash) bool { return h == hash })
 	}
-	if o.summary != nil && len(o.summary.cursors) > 0 { // It stands for those without a selector.
+	// A hub's summary route stands for the consumers without a selector.
+	if o.summary != nil && len(o.summary.cursors) > 0 {
 		found("")
 	}
 	for _, c := range r.cursors {
-		texts, _ := subscriptionOf(c).Selectors.Split() // The bridge has encoded them.
+		texts, _ := subscriptionOf(c).Selectors.Split() // The bridge's own encoding is valid.
 		for _, text := range texts {
 			found(text)
 		}
@@ -73,8 +74,8 @@ func (o *order) isRouteOutdated(broker message.BrokerID, named []selectorHash) b
 	return len(missing) > 0
 }
 
-// isChanging reports whether a bridge has lost consumers, or may have, before RouteChanged or
-// Table.Detached says so.
+// isChanging reports whether a bridge may have lost consumers, although RouteChanged or
+// Table.Detached has not been called yet.
 func (o *order) isChanging(c *queue.Cursor) bool {
 	sink, describes := subscriptionOf(c).Sink.(network.Describer)
 	return o.isClosing(c) || (describes && sink.IsDescriptionDue())

@@ -18,7 +18,7 @@ type senders struct {
 
 type sender struct {
 	group    key
-	time     orderTime // the census must begin later
+	time     orderTime // only a census that begins after this time lets the sender proceed
 	isRecall bool
 	proceed  func()
 }
@@ -76,7 +76,7 @@ func (o *order) wantFor(s sender) {
 
 // releaseSenders lets the senders proceed that have waited for c, a complete census.
 func (o *order) releaseSenders(c *census) {
-	var done []func() // each may cause the next send
+	var done []func() // called after the loop, because each may cause the next send
 	o.waiting = slices.DeleteFunc(o.waiting, func(s sender) bool {
 		_, isNamed := slices.BinarySearch(c.question.Sends, s.group)
 		isDone := (isNamed && c.askedAt > s.time) || (s.isRecall && !o.needsRecall(s.group))

@@ -10,13 +10,13 @@ import (
 // This file stores the spans (ranges of sequences, with their oldest order time) from which
 // blocks.go divides a deep backlog without reading it.
 //
-// With roamingClients, an exclusive consumer can give any queue an order, and its first message
-// must then be the oldest. So a deep queue stores spans even while it has no order.
+// With roamingClients, an exclusive consumer can make any queue ordered at any time, and must then
+// get the oldest message first. So a deep queue stores spans even while it is not ordered.
 
 // spanKeeper stores and deletes the spans of one queue.
 type spanKeeper struct {
 	pruneAt int // the number of spans at which the empty ones are deleted
-	// open has, for each band of a queue without an order, the entries since the last stored span.
+	// open has, for each band of a queue that is not ordered, the span that is still being filled.
 	open [message.Bands]journal.Span
 }
 

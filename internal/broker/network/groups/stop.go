@@ -71,7 +71,7 @@ func (t *Table) AnnounceStop(done func()) {
 		o := t.open(d)
 		o.hasAnnouncedStop = true
 		left++
-		// An empty Kept replaces that of an earlier stop, on brokers that have not asked since.
+		// Send Kept even if it is empty, to replace what other brokers remember of an earlier stop.
 		t.beginFlood(d.Name.Name,
 			&question{IsOneGroup: o.isOneGroup, Stalls: []groupTime{}, Kept: o.keptGroups()}, end)
 	}
@@ -83,7 +83,7 @@ func announcesStop(d *dest.Destination) bool {
 		(d.StoredCount() > 0 || d.IsOrdered())
 }
 
-// keptGroups returns the oldest stored message of each group, for question.Kept.
+// keptGroups returns the order time of each group's oldest stored message, for the last census.
 func (o *order) keptGroups() []groupTime {
 	oldest := map[key]orderTime{}
 	note := func(k key, s orderTime) {
@@ -96,7 +96,7 @@ func (o *order) keptGroups() []groupTime {
 	}
 	o.places.AscendFunc(btreemap.Min[queue.Place](), btreemap.Max[queue.Place](),
 		func(p queue.Place, _ struct{}) bool {
-			// A forward arrives before the question, and a message that is not stored ends with this run.
+			// Leave out forwards, which arrive before this query, and messages that are not stored.
 			if e := o.dest.Queue.InMemory(p.Seq); e == nil || (e.Stored && carrierOf(e) == nil) {
 				note(p.Group, p.OrderTime)
 			}
@@ -110,7 +110,7 @@ func (o *order) keptGroups() []groupTime {
 			note(k, b.Oldest)
 		}
 	}
-	if o.scan != nil { // the evacuation was too short for PrepareStop
+	if o.scan != nil { // PrepareStop has not finished indexing, so hold up all groups
 		note(noGroup, network.MinOrderTime)
 	}
 	kept := make([]groupTime, 0, len(oldest))
@@ -120,8 +120,8 @@ func (o *order) keptGroups() []groupTime {
 	return kept
 }
 
-// hearOfStop makes the groups in a question's Kept wait for its asker. The queue need not exist
-// yet.
+// hearOfStop handles the announcement that q's asker is stopping: the groups in q.Kept now wait for
+// that broker. The queue need not exist yet.
 func (t *Table) hearOfStop(name string, q *question) {
 	t.endStops(name, func(s *stoppedBroker) bool { return s.id == q.Asker })
 	wait := t.Dests.Policies().Find(queueNamed(name)).NetworkGroupStopWait
@@ -164,7 +164,7 @@ func (t *Table) endStops(name string, ends func(*stoppedBroker) bool) {
 		delete(t.stopped, name)
 	}
 	if o := t.find(name); o != nil {
-		o.voidBefore = t.clock.next() // earlier censuses have missed those brokers
+		o.voidBefore = t.clock.next() // earlier censuses have missed the stopped brokers
 		o.dest.ConsumersChanged()
 	}
 }

@@ -44,35 +44,36 @@ type subscribers struct {
 	exits map[message.BrokerID]bool
 	// entrances are the peers from which a queue without owners has received a message of a group.
 	entrances map[message.BrokerID]bool
-	// hasMetPeers means that a census has found no leftovers on any other broker.
+	// hasMetPeers means that a census has shown that only this broker and the peers in exits and
+	// entrances have messages that were forwarded before the last change of consumers.
 	hasMetPeers bool
 	leases      []*lease
 
 	consumerAddedAt orderTime
 	routeEndedAt    time.Duration
-	localShare      float64 // see shareOf
+	localShare      float64 // new groups given to the local consumers, per consumer
 	lastShare       float64
 }
 
 type subscriber struct {
-	share float64 // see shareOf
+	share float64 // new groups given to this bridge, per consumer behind it
 	// awaits is the group for whose earlier message the subscriber has been idle since the last
 	// census.
 	awaits key
 	waited time.Duration
 	// idleCensuses counts the censuses during which the subscriber has waited since its last message.
 	idleCensuses int
-	// gaveUpAt is when the subscriber last waited in vain. It ignores messages that have not moved
-	// since.
+	// gaveUpAt is when a wait of the subscriber last exceeded maxOrderWait. The subscriber no longer
+	// waits for messages that have not moved since then.
 	gaveUpAt orderTime
 }
 
 // route has the cursors that lead to one broker's consumers.
 type route struct {
 	cursors   []*queue.Cursor
-	changedAt orderTime // when those consumers last changed
-	movedAt   orderTime // when a link last began or ceased to lead there
-	// missingSince is when the last cursor ended, or the broker was first heard of without one.
+	changedAt orderTime // when that broker's consumers last changed
+	movedAt   orderTime // when a link last began or ceased to lead to that broker
+	// missingSince is when the last cursor ended, or the broker was first heard of without a cursor.
 	missingSince time.Duration
 }
 
@@ -84,8 +85,8 @@ func newSubscribers() subscribers {
 
 func (o *order) subscriberOf(c *queue.Cursor) *subscriber { return o.byCursor[c] }
 
-// isOutsider reports whether a cursor is a bridge whose consumers take no part in the order: a
-// static one, one to ActiveMQ, or one that cannot lead to an owner.
+// isOutsider reports whether a cursor is a bridge for whose consumers groups are not kept in order:
+// a static bridge, a bridge to ActiveMQ, or a bridge that cannot lead to an owner.
 func (o *order) isOutsider(c *queue.Cursor) bool {
 	if !c.Network || o.hasOwners {
 		return c.Network && !c.Ungrouped
@@ -94,7 +95,7 @@ func (o *order) isOutsider(c *queue.Cursor) bool {
 	return !s.Hopwire || s.Static
 }
 
-// routeTo returns the route to a broker, which may be a summary or have no cursors.
+// routeTo returns the route to a broker. If it has no cursors, those of summary stand in.
 func (o *order) routeTo(id message.BrokerID) (r route) {
 	if own := o.routes[id]; own != nil {
 		r = *own
@@ -136,8 +137,8 @@ func (o *order) isClosing(c *queue.Cursor) bool {
 	return c.Network && subscriptionOf(c).Filter.Gate(o.t.Runtime.Mono()).Reason == message.NoDemand
 }
 
-// standsFor reports whether the consumers of a subscription are those of a broker, or summarize
-// them.
+// standsFor reports whether the route to broker is the subscription whose ConsumersBroker is
+// consumers. That is broker itself, or an id for all brokers beyond a hub.
 func (o *order) standsFor(consumers, broker message.BrokerID) bool {
 	cursors := o.routeTo(broker).cursors
 	return len(cursors) > 0 && brokerOf(cursors[0]) == consumers
@@ -150,8 +151,8 @@ func (o *order) leadsTo(c *queue.Cursor, broker message.BrokerID) bool {
 	return o.standsFor(brokerOf(c), broker)
 }
 
-// mayTake reports whether a subscriber can take an entry if it owns the group. It assumes so for
-// nil, which is an entry that is paged out.
+// mayTake reports whether a subscriber could take an entry if it owned the group. The result is
+// true if e is nil, which stands for an entry that is paged out.
 func (o *order) mayTake(c *queue.Cursor, e *queue.Entry) bool {
 	if e == nil {
 		return true
@@ -183,7 +184,7 @@ func (o *order) anyInsiderMayTake(e *queue.Entry) bool {
 	})
 }
 
-// addSubscriber reports whether the cursor is the first of its link that leads to its broker.
+// addSubscriber adds a cursor, and reports whether it is its link's first route to its broker.
 func (o *order) addSubscriber(c *queue.Cursor) (isNewPath bool) {
 	o.byCursor[c] = &subscriber{}
 	if !c.Network {
@@ -210,10 +211,11 @@ func (o *order) attached(c *queue.Cursor) {
 		o.routeChanged(c)
 		o.recheckLeasesOf(brokerOf(c))
 	}
-	if !c.Network && c == o.dest.Queue.ExclusiveOwner() { // an older one may not be advertised yet
+	// Another broker may have an older exclusive consumer that has not been advertised yet.
+	if !c.Network && c == o.dest.Queue.ExclusiveOwner() {
 		o.voidBefore = o.t.clock.next()
 		if !o.dest.Policy.Dispatch.AllConsumersExclusive {
-			// A broker that knew of no exclusive consumer has taken messages without saying so.
+			// A broker that knew of no exclusive consumer has accepted messages without a census.
 			o.meetAllFrom = o.voidBefore
 		}
 	}
@@ -228,7 +230,7 @@ func (o *order) attached(c *queue.Cursor) {
 
 func (o *order) routeChanged(c *queue.Cursor) {
 	o.noteBroker(brokerOf(c)).changedAt = o.t.clock.next()
-	o.dest.ConsumersChanged() // the other subscribers may have left messages to this one
+	o.dest.ConsumersChanged() // other subscribers may have skipped messages that were meant for c
 }
 
 func (o *order) detached(c *queue.Cursor) {
@@ -242,7 +244,7 @@ func (o *order) detached(c *queue.Cursor) {
 }
 
 func (o *order) routeEnded(c *queue.Cursor) {
-	o.t.addPath(o.dest.Name.Name, subscriptionOf(c).Peer) // its last forwards may still be there
+	o.t.addPath(o.dest.Name.Name, subscriptionOf(c).Peer) // the last forwards may still be on the peer
 	o.routeChanged(c)
 	r := o.routes[brokerOf(c)]
 	r.cursors = slices.DeleteFunc(r.cursors, func(x *queue.Cursor) bool { return x == c })
@@ -265,15 +267,15 @@ func (o *order) updateMode() {
 	}
 }
 
-// knowsItsPeers reports whether a census needs to ask only the exits and entrances. Without owners,
-// the messages that matter have come from one broker, and so lie along those links.
+// knowsItsPeers reports whether a census needs to ask only the peers in exits and entrances.
+// Without owners, a group's messages all come from one broker, and so lie along those peers' links.
 func (o *order) knowsItsPeers() bool {
-	if o.hasOwners || !o.hasMetPeers { // an earlier run may have had other peers
+	if o.hasOwners || !o.hasMetPeers { // before a restart, the queue may have had other peers
 		return false
 	}
 	for _, peers := range []map[message.BrokerID]bool{o.exits, o.entrances} {
 		for peer := range peers {
-			if !o.t.Channels.Has(peer) { // its messages may come by another path
+			if !o.t.Channels.Has(peer) { // the unlinked peer's messages may come by another path
 				return false
 			}
 		}

@@ -38,9 +38,9 @@ type Deps struct {
 type Table struct {
 	Deps
 	clock clock
-	// assignsTimes means that all messages of queues get order times. Otherwise none has one.
+	// assignsTimes means that all messages of queues get order times. Otherwise no message gets one.
 	assignsTimes bool
-	// dormant has the queues with groups that need no order yet, because no other broker is involved.
+	// dormant has the queues with groups that are not ordered yet, as no other broker is involved.
 	dormant map[*dest.Destination]bool
 	stopped map[string][]*stoppedBroker // by queue
 	spans   dest.Attachment[spanKeeper]
@@ -50,7 +50,7 @@ type Table struct {
 	linkChangedAt time.Duration
 }
 
-// New creates the table. storedClock is the record channels.MetaTicks, or nil.
+// New creates the table. storedClock is the stored logical clock (channels.MetaTicks), or nil.
 func New(d Deps, storedClock []byte) *Table {
 	d.Channels.Clock.RestoreTicks(storedClock)
 	t := &Table{Deps: d, clock: newClock(d.Channels.Clock, d.Runtime.ID),
@@ -85,8 +85,8 @@ func (t *Table) open(d *dest.Destination) *order {
 	return newOrder(t, d)
 }
 
-// orderFor returns the order of a queue into whose memory a message comes, or nil. It creates the
-// order if the message needs one.
+// orderFor returns the ordering state of the queue to which m is added or paged in, or nil. It
+// creates that state if the message needs it.
 func (t *Table) orderFor(d *dest.Destination, m *message.Message) *order {
 	o := orderOf(d)
 	switch {
@@ -157,7 +157,7 @@ func (t *Table) Detached(d *dest.Destination, c *queue.Cursor) {
 }
 
 // RouteWithdrawn is called when a bridge's cursor stays, but no longer leads to owners. buckets are
-// those that it has advertised.
+// the hash classes of the groups that the bridge's consumers had advertised.
 func (t *Table) RouteWithdrawn(d *dest.Destination, c *queue.Cursor, buckets network.Buckets) {
 	if orderOf(d) != nil || (buckets != network.Buckets{} && d.IsPlainQueue()) {
 		o := t.open(d)

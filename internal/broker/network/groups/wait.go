@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// cause is why a subscriber may not take a message of a group; see the table in doc.go.
+// cause is why a subscriber may not take a message of a group; doc.go explains each value.
 type cause uint8
 
 const (
@@ -39,7 +39,7 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 		return wait{}
 	case o.isOutsider(c) && o.hasOwners && o.anyInsiderMayTake(e):
 		return wait{cause: forOwner}
-	case o.scan != nil, o.hasAnnouncedStop: // the others have been told that the entry stays here
+	case o.scan != nil, o.hasAnnouncedStop: // once a stop is announced, the entry must stay here
 		return wait{cause: forStore}
 	case o.olderPeers > 0 && !message.Visited(e.Message.BrokerPath, o.self()):
 		return wait{cause: forEarlier}
@@ -54,7 +54,7 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	isOwnedByOther := o.hasOwners && owner != "" && !isOwner
 	switch {
 	case isOwnedByOther && owner == o.self():
-		return wait{cause: forOwner} // that consumer asks for the census
+		return wait{cause: forOwner} // the local consumer that has the group asks for the census
 	case o.needsCensus(g, e, owner):
 		return wait{cause: forCensus}
 	case isOwnedByOther:
@@ -82,7 +82,8 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	return o.waitInQueue(c, p, choosesOwner || (isFree && c.Network))
 }
 
-// waitForAbsent returns the waits that may last long, and therefore hold up no other group.
+// waitForAbsent checks for a stopped broker, a paused queue or a lease. These waits may last long,
+// so they hold up only this group.
 func (o *order) waitForAbsent(g *group, p queue.Place, isFree bool) wait {
 	if broker := o.stoppedBefore(p.Group, p.OrderTime); broker != "" && o.hasOwners {
 		return wait{forStop, broker}
@@ -101,7 +102,7 @@ func (o *order) waitForAbsent(g *group, p queue.Place, isFree bool) wait {
 // consumer.
 func (o *order) waitForOthers(g *group, e *queue.Entry, isFree, opens bool) wait {
 	if isFree && slices.ContainsFunc(o.routeTo(g.next).cursors, o.isClosing) {
-		return wait{forRoute, g.next} // a lease may follow
+		return wait{forRoute, g.next} // that route is closing, and its broker may then get a lease
 	}
 	if l := o.leaseOfAll(); l != nil && isFree {
 		return wait{forRoute, l.broker}
@@ -116,7 +117,7 @@ func (o *order) waitForOthers(g *group, e *queue.Entry, isFree, opens bool) wait
 		if awaitsHolder && (o.isOneGroup || o.consumerOf(g) == nil) {
 			return wait{forRoute, s.Broker}
 		}
-		// Only one broker has the oldest message of any priority, so only one opens the group.
+		// Only one broker has the group's oldest message over all bands, so only it chooses a consumer.
 		opensThere := opens && s.first() < p.OrderTime && s.first() < o.oldestQueued(p.Group)
 		if (s.oldest(p.Band()) < p.OrderTime || opensThere) && o.mayMeet(s, e) {
 			return wait{forEarlier, s.Broker}
@@ -189,7 +190,8 @@ func (o *order) Refused(c *queue.Cursor, e *queue.Entry) {
 	}
 }
 
-// needsCensus reports whether the last census of a group says too little about an entry.
+// needsCensus reports whether an entry must wait for a new census, because the last census of its
+// group may be outdated.
 func (o *order) needsCensus(g *group, e *queue.Entry, owner message.BrokerID) bool {
 	if g.askedAt < max(o.voidBefore, o.t.linkOpenedAt) {
 		return true
@@ -234,7 +236,7 @@ func (o *order) isSteady(g *group) bool {
 // mayMeet reports whether the messages of a sighting may end up with the same consumer as an entry.
 func (o *order) mayMeet(s *sighting, e *queue.Entry) bool {
 	if o.hasOwners && !s.IsUnselected && o.hasSelectors(s.Next) {
-		// The two brokers may know different selectors of Next, so the messages may yet come here.
+		// The two brokers may know different selectors of s.Next, so the messages may yet come here.
 		return true
 	}
 	return s.Next == "" || s.Next == o.self() || o.awaitsRouteTo(s.Next) || o.mayGoTo(s.Next, e)
@@ -247,14 +249,14 @@ func (o *order) waitInQueue(c *queue.Cursor, p queue.Place, choosesOwner bool) w
 		return wait{cause: forStore}
 	}
 	if p.Seq > o.lastLate[p.Band()] && !choosesOwner {
-		return wait{} // the subscriber has been offered all earlier ones
+		return wait{} // the subscriber has been offered all earlier entries of the group
 	}
 	switch earlier, has := o.predecessor(c, p); {
 	case !has:
 		return wait{}
 	case !c.HasPassed(earlier.Seq), c.Defers(earlier):
 		return wait{cause: forEarlier}
-	case choosesOwner: // the bridge has left that message to another subscriber, for now
+	case choosesOwner: // the bridge has left the earlier message to another subscriber, for now
 		return wait{cause: forOwner}
 	}
 	return wait{}
@@ -274,7 +276,7 @@ func (o *order) predecessor(c *queue.Cursor, p queue.Place) (earlier queue.Place
 			return earlier, true
 		}
 		if held := q.HeldEntry(earlier.Seq); held != nil && c.Holds(held) {
-			break // those before it have had their turn
+			break // the subscriber has this entry, so the entries before it have had their turn
 		}
 	}
 	return earlier, false
