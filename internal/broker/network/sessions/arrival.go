@@ -14,18 +14,19 @@ import (
 )
 
 const (
-	// overlap is how long new messages reach the client through its old broker. By then the
-	// publishers' brokers are expected to know the new subscriptions.
+	// overlap is how long after a move new messages still reach the client through its old broker. By
+	// then the publishers' brokers are expected to know the successor's subscriptions.
 	overlap = 3 * time.Second
-	// A source that reports no progress gets a roaming.Network.Probe after each probePause. Later
-	// messages overtake it after idleProbes in a row that have each returned within quickProbe. A
-	// slower probe has waited behind messages, and the source's next report may be waiting there too.
+	// The route to a source that reports no progress is probed after each probePause. The source is
+	// skipped after idleProbes probes in a row that have each returned within quickProbe. A slower
+	// probe has waited behind messages, and the source's next report may be waiting there too.
 	probePause = time.Second
 	idleProbes = 3
 	quickProbe = 250 * time.Millisecond
-	// copyPoll is how often a session looks whether kept messages have been copied.
+	// copyPoll is how often a session checks whether kept messages have been copied for it.
 	copyPoll = 100 * time.Millisecond
-	// drainPoll is how often a part that is being drained looks whether its messages have expired.
+	// drainPoll is how often a durable subscription that is being emptied is checked, because its
+	// messages may expire.
 	drainPoll = time.Second
 )
 
@@ -34,18 +35,18 @@ type arrival struct {
 	s       *session
 	since   time.Duration
 	holders map[message.BrokerID]roaming.Route // the brokers that have sent session states
-	end     loop.Timer                         // forgets what the successors have had
+	end     loop.Timer                         // ends the detection of duplicate handovers
 
-	keptFirst bool // kept messages belong before the live part; see placeKept
+	keptFirst bool // kept messages may still be made sources before the live part
 	isUnknown bool // other brokers may not know the subscription yet
 
-	// The state of lineage.Sources[0].
+	// These fields are the state of the first source, whose messages are being taken.
 	active     bool
-	number     uint64 // of its pull
-	final      bool   // that pull came after the overlap
+	number     uint64 // identifies the pull that was sent to the source
+	final      bool   // no further pull is needed when the source is done
 	timer      loop.Timer
-	progressAt time.Duration   // of its pull or its last report; monotonic
-	draining   []*dest.Durable // if it is on this broker
+	progressAt time.Duration   // time of the pull or of the last progress report; monotonic
+	draining   []*dest.Durable // the source's parts, if the source is on this broker
 }
 
 func (s *session) arrive() *arrival {
@@ -79,14 +80,15 @@ func (s *session) resumeArrival(states []*sessionState) {
 	})
 }
 
-// answer sends the pull for a session state. The pull for the first source is left to advance.
+// answer sends the pull that answers a session state. If the state's broker is the first source,
+// advance sends that pull instead.
 func (a *arrival) answer(st *sessionState) {
 	sources := a.s.header.Sources
 	switch {
 	case len(sources) == 0:
 		a.pull(st.from, &pull{All: true})
 	case sources[0].Broker != st.from.Broker():
-		a.pull(st.from, &pull{}) // it is not that broker's turn yet
+		a.pull(st.from, &pull{}) // an empty pull tells that broker to wait for its turn
 	case a.active: // the new session state means that the handover may have stopped
 		a.stopSource()
 	}
@@ -163,7 +165,8 @@ func (a *arrival) advance() {
 	case reached:
 		a.active = true
 		a.number = s.t.rt.Rand()
-		// A frozen source gets no new messages. A live source needs a last pull after the overlap.
+		// A frozen source gets no new messages, so one pull is enough. A live source still gets messages
+		// during the overlap time, and needs a last pull after it.
 		a.final = next.ConnectTime != livePart || s.t.rt.Mono() >= a.since+overlap
 		a.pull(from, &pull{Only: &next, Number: a.number})
 		a.awaitProgress()
@@ -179,7 +182,8 @@ func (a *arrival) awaitProgress() {
 	a.probeSource(idleProbes)
 }
 
-// probeSource probes the route to the first source, and skips that source after left quick probes.
+// probeSource probes the route to the first source. It skips the source if no progress is reported
+// during left more probes that return quickly.
 func (a *arrival) probeSource(left int) {
 	s := a.s
 	rt := s.t.rt
@@ -189,7 +193,7 @@ func (a *arrival) probeSource(left int) {
 		sentAt := rt.Mono()
 		s.t.network.Probe(a.holders[s.header.Sources[0].Broker], func(incomplete bool) {
 			switch {
-			case s.arrival != a || a.timer != timer: // another timer means another state
+			case s.arrival != a || a.timer != timer: // the arrival has moved on since the probe was sent
 			case incomplete:
 				a.skipSource()
 			case rt.Mono()-sentAt > quickProbe && rt.Mono()-a.progressAt < channels.MaxWait:
@@ -215,12 +219,12 @@ func (a *arrival) skipSource() {
 
 func (a *arrival) onProgress(p *progress) {
 	switch {
-	case a.timer == nil || a.number != p.Number: // it answers an earlier pull
+	case a.timer == nil || a.number != p.Number: // the report answers an earlier pull
 	case !p.Done:
 		a.awaitProgress()
 	case a.final:
 		a.nextSource()
-	default: // pull the same source once more, when the overlap is over
+	default: // the source is done for now; pull it once more when the overlap time is over
 		loop.Stop(&a.timer)
 		a.timer = a.s.t.rt.After(max(0, a.since+overlap-a.s.t.rt.Mono()), func() {
 			a.stopSource()
@@ -277,11 +281,11 @@ func (a *arrival) drain(at roaming.ConnectTime) {
 			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)
-			copying = copying || s.subscriptions[sub.Filter].part(at) != "" // it was copied again
+			copying = copying || s.subscriptions[sub.Filter].part(at) != "" // a further copy has begun
 		default:
 			a.draining = append(a.draining, from)
 			s.t.handovers.HandOverLocally(from, to, func() {
-				if at == livePart { // switch at once, or the part would fill again
+				if at == livePart { // unfreeze to at once, or the live part would fill again
 					from.Frozen = true
 					to.Frozen = false
 				}

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// maxAttempts limits how often a connect repeats its claim because another clock is ahead.
+// maxAttempts limits how often a connect sends its claim because another broker's clock is ahead.
 const maxAttempts = 3
 
 // noConnection is a roaming.Claim.Will that matches no will's topic. The claim of an adopted
@@ -21,13 +21,15 @@ const noConnection = 1
 type lineage struct {
 	Login       string              `json:"login,omitempty"` // the user, with or without an authorizer
 	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"` // of the latest connection here
-	Born        roaming.ConnectTime `json:"born,omitempty"`  // as in roaming.Claim
-	// Native is as in roaming.Claim. A session without a ConnectTime is native too.
+	Born        roaming.ConnectTime `json:"born,omitempty"`  // when the last clean start connected
+	// Native means that the session was created before its broker could move sessions. That is also
+	// true of a session without a ConnectTime.
 	Native bool `json:"native,omitempty"`
 	// Pinned means that the session never moves, because the connector has allowLinkStealing=false or
 	// the client has no id of its own.
-	Pinned     bool  `json:"pinned,omitempty"`
-	ApartUntil int64 `json:"apartUntil,omitempty"` // ms since the epoch; see apartTime
+	Pinned bool `json:"pinned,omitempty"`
+	// ApartUntil, in ms since the epoch, keeps the session here, as two devices share its client id.
+	ApartUntil int64 `json:"apartUntil,omitempty"`
 
 	// Merged is the highest connect time of a session whose subscriptions this one has taken.
 	Merged roaming.ConnectTime `json:"merged,omitempty"`
@@ -42,14 +44,15 @@ type lineage struct {
 	Taken bool `json:"taken,omitempty"`
 
 	// Adopted means that an MQTT session has moved here without its client, so ConnectTime is not that
-	// of a connection. Partial means that the session was rebuilt from listings; see kept_device.go.
+	// of a connection. Partial means that the session was rebuilt from listings, and so lacks its
+	// packet ids and the filters that keep no messages.
 	Adopted bool `json:"adopted,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
 	// Unsettled means that another broker may have an older copy of the session; see history.go.
 	Unsettled bool `json:"unsettled,omitempty"`
-	// Generation is the connect time at which the newer half of the history began; see
-	// startGeneration.
+	// Generation is the connect time at which the history's newer half began. When the next half
+	// begins, the older half is forgotten.
 	Generation roaming.ConnectTime `json:"generation,omitempty"`
 	// Created is when the session began on this broker, in ms since the epoch; 0 if that is unknown.
 	Created int64 `json:"created,omitempty"`
@@ -69,10 +72,10 @@ type claim struct {
 	states     []*sessionState
 	beaten     roaming.ConnectTime // the highest connect time of an earlier connection
 	lost       bool                // a later connect is under way on another broker
-	incomplete bool                // as in roaming.Network.Flood
+	incomplete bool                // a broker has objected, or has not answered
 
 	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil
-	kept      []*sessionState // see kept.go
+	kept      []*sessionState // the session states that stand for kept messages
 	contested bool            // another broker has said that the session is connected there
 }
 
@@ -83,8 +86,8 @@ func (t *table) ask(x *claim, ready func()) (waits bool) {
 	var echoed func(incomplete bool)
 	echoed = func(incomplete bool) {
 		x.incomplete = x.incomplete || incomplete
-		// An earlier connection has a higher connect time, so its broker's clock is ahead (invariant 1).
-		// A connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
+		// An earlier connection has a higher connect time, so its broker's clock is ahead. Outbid it,
+		// unless this connect has lost to a simultaneous one: the two would keep outbidding each other.
 		if x.beaten >= x.ConnectTime && !x.lost && t.claims[x.ClientID] == x {
 			x.ConnectTime = t.network.NextConnectTime(x.beaten)
 			if isCleanStart {
@@ -94,7 +97,7 @@ func (t *table) ask(x *claim, ready func()) (waits bool) {
 			if attempts <= maxAttempts && t.network.Flood(x.Claim, echoed) {
 				return
 			}
-			t.network.Flood(x.Claim, nil) // the session states will come late; see acceptLate
+			t.network.Flood(x.Claim, nil) // do not wait; the session states are merged when they come
 		}
 		ready()
 	}
@@ -125,7 +128,7 @@ func (t *table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 	if len(kept) == 0 || !t.outlivesBrokers() {
 		return c, held
 	}
-	if !held { // a later session answers this, as it would answer an old copy
+	if !held { // claim as a session that has left, so that the successor answers
 		c = roaming.Claim{ClientID: clientID, Login: kept[0].Login, State: roaming.Left,
 			ConnectTime: kept[0].ConnectTime}
 	}
@@ -140,7 +143,7 @@ func (s *session) claim() roaming.Claim {
 	h := &s.header
 	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline,
 		ConnectTime: h.latest(), Born: h.Born, Native: h.native(), Will: s.client.willTopic()}
-	if h.ConnectTime == 0 { // it was stored before sessions had a lineage
+	if h.ConnectTime == 0 { // the session was stored by a release without connect times
 		c.Login = h.User
 	}
 	if h.left() {
@@ -199,13 +202,14 @@ func (t *table) noteClaim(c *roaming.Claim, from roaming.Route) {
 func (t *table) claimedSession(c *roaming.Claim, from roaming.Route, answered func()) *session {
 	s := t.sessionFor(c.ClientID, c.Login, from)
 	if s != nil && t.rt.Evacuating() && t.takesNoPart() {
-		return nil // the link is about to end, which tells the claimant that a session may be here
+		return nil // leave the claim unanswered, so the link's end shows that a session may be here
 	}
 	if s == nil || t.takesNoPart() {
 		answered()
 		return nil
 	}
-	// An earlier broker of this session is about to end its copy, which catches late messages.
+	// An earlier broker is about to end its copy of this session, which has caught the messages that
+	// arrived late. From now on this session must accept them itself.
 	if c.Ending != nil && c.ConnectTime >= s.header.Born {
 		s.continueFrom(c.Ending.Topics)
 	}
@@ -218,10 +222,11 @@ func (l *lineage) yieldsTo(c *roaming.Claim) bool {
 	return c.State != roaming.Left && c.ConnectTime > l.ConnectTime && c.ConnectTime >= l.Follows
 }
 
-// mustAnswer reports whether a claim that does not get the session is answered with this broker's.
+// mustAnswer reports whether this broker must send its own claim in reply to c, a claim to which
+// the session does not yield.
 func (l *lineage) mustAnswer(c *roaming.Claim) bool {
 	if c.State == roaming.Connecting {
-		return true // it needs the connect time that it has to outbid
+		return true // the claimant needs the connect time that it has to outbid
 	}
 	// In both cases the sender takes the answer as its successor's claim, and sends its session state.
 	isOlder := c.ConnectTime < l.ConnectTime

@@ -13,30 +13,30 @@ type client interface {
 	label() string
 	// createDurable creates a durable subscription for a filter, and returns its name.
 	createDurable(sub *Subscription, isPart bool) (name string)
-	// setAside gives a subscription an empty Durable in place of d, and returns the name that d has
-	// afterwards.
+	// setAside replaces d by an empty durable subscription as sub.Durable, and returns the name that d
+	// has afterwards.
 	setAside(sub *Subscription, d *dest.Durable) (name string)
-	// willTopic returns the value of roaming.Claim.Will.
+	// willTopic returns the hash of the will's topic, for roaming.Claim.Will.
 	willTopic() uint64
 	// ended is called when the session has lost its subscriptions, and is about to be deleted.
 	ended()
 
-	// These are the steps of a move, in their order.
+	// The next six methods are the steps of a move, in their order.
 
 	// completeState adds the protocol's own fields to a session state.
 	completeState(st *sessionState)
 	// permits reports whether the session's user may take over a session state.
 	permits(st *sessionState) bool
-	// acceptLate handles a session state that arrives after the claim; see session.onLateState.
+	// acceptLate merges a session state that arrives after the session has been opened.
 	acceptLate(st *sessionState)
-	// completePull adds to a pull that the successor is about to send.
+	// completePull adds the protocol's own fields to a pull that the successor is about to send.
 	completePull(p *pull, to roaming.Route)
 	// pulled is called on the session that has left, before it hands its messages over.
 	pulled(p *pull)
 	// arrived is called when the session has no source left.
 	arrived()
 
-	// These let the session outlive its broker; see kept.go and retire.go.
+	// The remaining methods let the session outlive its broker (kept.go and retire.go).
 
 	// completeListing adds what a neighbour needs to continue a subscription.
 	completeListing(x *holds, sub *Subscription)
@@ -44,10 +44,10 @@ type client interface {
 	acceptKept(st *sessionState)
 	// prepareCopy is called before the kept messages of a listing are copied into listing.copy.
 	prepareCopy(l *listing, k *dest.Kept)
-	// standIn gives a stand-in (see table.standIn) the subscriptions of some backlogs.
+	// standIn gives a session that has left the subscriptions whose kept messages it will hand over.
 	standIn(backlogs []backlog, isNew bool)
-	// completeYield adds to a session state what a successor would otherwise learn from the client. It
-	// reports whether a neighbour may adopt the session.
+	// completeYield prepares a session state that asks a neighbour to adopt the session. It adds what
+	// the neighbour would otherwise learn from the client, and reports whether adoption is allowed.
 	completeYield(st *sessionState) bool
 	// adoptOffline makes the session the successor of latest, although its client is not connected.
 	adoptOffline(cl *claim, latest *sessionState, resumed bool)

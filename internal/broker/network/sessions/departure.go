@@ -15,8 +15,8 @@ import (
 
 const (
 	defaultFollowTimeout = 10 * time.Minute
-	// A session ends after two complete echoes, endGap apart. A message that was between two
-	// brokers during the first has arrived by the second, or is a backlog.
+	// A session that has left ends after two complete echoes, endGap apart. A message that was between
+	// two brokers during the first echo has arrived by the second, or waits in a backlog.
 	endGap = time.Minute
 	// A session that has left, and has no handover running, repeats its claim at growing intervals to
 	// find its successor.
@@ -28,41 +28,42 @@ const (
 
 // Handovers moves the messages of a durable subscription to its successor.
 type Handovers interface {
-	// HandOver forwards them along a path until stop is called. It calls settled for each message,
-	// in an event of its own. After an error the caller must stop.
+	// HandOver forwards the messages of from along a path until stop is called. It calls settled for
+	// each message, in an event of its own. After an error the caller must call stop.
 	HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
 		key int64, settled func(error)) (stop func(), err error)
-	// HandOverLocally moves them within the broker, until from.EndDiversion. It calls emptied during
-	// the dispatch of from.
+	// HandOverLocally moves the messages of from within the broker, until from.EndDiversion. It calls
+	// emptied during the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
 }
 
 // departure is the state of a session that has left.
 type departure struct {
 	s        *session
-	pull     *pull // the latest, or nil
+	pull     *pull // the successor's latest pull, or nil
 	to       roaming.Route
 	stops    map[*dest.Durable]func()
-	due      map[*dest.Durable]int64 // the messages that pull.Only still waits for
+	due      map[*dest.Durable]int64 // how many messages of the pulled source are still to go
 	reported time.Duration           // the time of the last progress report
-	search   time.Duration           // the next interval
-	timer    loop.Timer              // for the next search, or for the end
+	search   time.Duration           // the wait until the next claim that seeks the successor
+	timer    loop.Timer              // for that claim, or for the end of the session
 
-	copyTimer loop.Timer // see awaitCopies
-	isEnding  bool       // it collects no more messages; see endWhenEmpty
+	copyTimer loop.Timer // reports progress while kept messages are being copied
+	isEnding  bool       // the session is frozen, and ends when it is empty
 	// expectsPull means that the successor is about to take the messages, or is taking them.
 	expectsPull bool
 
-	asked      bool // no pull has come since the latest question about the end
-	answered   bool // the successor has claimed the session since that question
-	wasCurrent bool // a successor has had all its messages, and no handover has failed since
+	asked      bool // a claim has asked whether the session may end, and no pull has come since
+	answered   bool // the successor has sent its own claim since that claim
+	wasCurrent bool // a successor has had all messages, and no handover has failed since
 }
 
 // leave gives up a session that has no connection to a later connection on another broker. It
 // returns the session state for that broker.
 func (s *session) leave(c *roaming.Claim) *sessionState {
 	t, h := s.t, &s.header
-	if c.ConnectTime > h.Follows { // a new successor; the known one only needs the session state again
+	// The claim is that of a new successor. A known successor only needs the session state again.
+	if c.ConnectTime > h.Follows {
 		hadLeft := h.left()
 		wasCurrent := !hadLeft || s.departure.wasCurrent
 		s.endMove()
@@ -97,7 +98,7 @@ func (s *session) sendState(st *sessionState, to roaming.Route) {
 	}
 }
 
-// depart puts the session into the state "left", in which it takes no handovers itself.
+// depart puts the session into the state "left", in which it accepts no handed-over messages.
 func (s *session) depart() {
 	s.departure = &departure{s: s, search: firstSearch, expectsPull: true}
 	loop.Stop(&s.history.asking)
@@ -109,7 +110,7 @@ func (s *session) depart() {
 	}
 }
 
-// describe copies the session's subscriptions, history and sources into o.
+// describe copies the session's subscriptions, history and sources into st.
 func (s *session) describe(st *sessionState) {
 	st.Expiry = s.header.Expiry
 	st.Consumed = map[string][2][]byte{}
@@ -169,7 +170,7 @@ func (d *departure) searchLater() {
 	s := d.s
 	loop.Stop(&d.timer)
 	d.timer = s.t.rt.After(d.search, func() {
-		// A successor answers the first search. An absent one must not keep messages from expiring.
+		// A reachable successor answers the first repeated claim. After that, messages may expire here.
 		if d.search > firstSearch && len(d.stops) == 0 && d.expectsPull {
 			d.expectsPull = false
 			s.freeze()
@@ -206,8 +207,8 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 		return
 	}
 	if d.asked && d.pull != nil && p.All {
-		// The claim of endAfter has caused this pull, which may have come by another path. The handovers
-		// continue on their present path, and so does the wait for the end.
+		// This pull answers the claim that asked whether the session may end, and may have come by
+		// another path. The handovers keep their present path, and the wait for the end goes on.
 		from = d.to
 	}
 	d.asked = false
@@ -252,9 +253,8 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 	d.wasCurrent = d.wasCurrent || s.isEmpty()
 }
 
-// hasOutstayed reports whether a broker with Config.LastRun has handed a session's messages over
-// for long enough. That time does not restart with each successor, because the client may move
-// often.
+// hasOutstayed reports whether a broker that is about to be removed has handed a session's messages
+// over for long enough. That time does not restart with each successor, as a client may move often.
 func (d *departure) hasOutstayed() bool {
 	s := d.s
 	rt, wait := s.t.rt, s.t.cfg.FollowTimeout
@@ -276,8 +276,8 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 	all, times := s.durablesOf(sub)
 	for i, durable := range all {
 		// A filter that was subscribed while the session was arriving has no live part. Its Durable gets
-		// what is published, but the session state lists it among the frozen ones. A kept source is never
-		// that Durable, although a stand-in may have the same connect time.
+		// what is published, but the session state lists it as a frozen source. A pull for kept messages
+		// never means that Durable, although a stand-in may have the same connect time.
 		only := d.pull.Only
 		isMain := only != nil && !only.Kept && durable.Key.Name == sub.Durable
 		awaitsMain := isMain && only.ConnectTime == s.header.ConnectTime
@@ -344,7 +344,7 @@ func (d *departure) reportProgress() {
 
 func (t *table) endGap() time.Duration { return min(endGap, t.cfg.FollowTimeout/2) }
 
-// endEcho is one of the two echoes that precede the end of a session; see endGap.
+// endEcho is one of the two echoes, endGap apart, that must precede the end of a session.
 type endEcho int
 
 const (
@@ -366,7 +366,7 @@ func (d *departure) endAfter(wait time.Duration, echo endEcho) {
 		timer := d.timer
 		echoed := func(incomplete bool) {
 			switch {
-			case d.timer != timer || s.t.rt.Stopping(): // another timer means another state
+			case d.timer != timer || s.t.rt.Stopping(): // the departure has moved on since the claim
 			case !d.answered: // the successor cannot be reached, or has moved on
 				d.handoverFailed()
 			case !s.t.cfg.LastRun && (incomplete || s.t.directory.lostRelayWithin(d.ending().Age)):
@@ -402,7 +402,7 @@ func (d *departure) endWhenEmpty() {
 		return
 	}
 	for _, sub := range s.subscriptions {
-		sub.KeepQueue = true // in a last run, hopwire hand-over moves its messages
+		sub.KeepQueue = true // if this broker is being removed, hopwire hand-over moves the queue
 	}
 	s.t.rt.Count(message.Followed)
 	s.t.end(s)

@@ -22,9 +22,9 @@ type Device struct {
 
 	devices *Devices
 	will    *pendingWill
-	heard   time.Duration // of the last packet; monotonic
+	heard   time.Duration // when the client's last packet arrived; monotonic
 	streak  takeoverStreak
-	probe   *probe // of the current connection, or nil
+	probe   *probe // tests whether the current connection is alive; may be nil
 	// twin is the broker of another device with this client id, or "" if none is known.
 	twin message.BrokerID
 }
@@ -74,7 +74,7 @@ func (s *Device) Repeats(filter string, id *message.MessageID, topic message.Des
 // Heard records that the client has sent a packet.
 func (s *Device) Heard() { s.heard = s.t.rt.Tick }
 
-// Publishes is called with each message of the client, once it has its id.
+// Publishes is called with each message that the client publishes, once the message has its id.
 func (s *Device) Publishes(m *message.Message) {
 	toWillTopic := s.will != nil && s.will.Message.Destination == m.Destination
 	if toWillTopic && s.t.network.Joined() && s.roams() {
@@ -145,7 +145,7 @@ func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	rounds := s.nextRound(to)
 	s.closeForSuccessor()
 	// The session ends with its connection, or the client has asked for a clean start since. The
-	// session state is then empty, and only continues the takeoverStreak.
+	// session state is then empty, except for the count of takeovers that reveals a shared client id.
 	if h.Expiry == 0 || h.ConnectTime < c.Born {
 		empty := &sessionState{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken, Rounds: rounds}
 		s.send(to, sessionMessage{State: empty})
@@ -159,7 +159,8 @@ func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 		s.sendState(st, to)
 		answered()
 	}
-	if len(st.Received) > 0 { // the successor would confirm messages that a crash can still lose
+	// Store the received QoS 2 messages first, or the successor would confirm what a crash can lose.
+	if len(st.Received) > 0 {
 		s.WhenStored(send)
 	} else {
 		send()
@@ -185,7 +186,8 @@ func (s *Device) completeState(st *sessionState) { s.PacketIDs.describe(st) }
 // permits is always true, because a session state goes only to a session with the same login.
 func (s *Device) permits(*sessionState) bool { return true }
 
-// takeState calls takeOver, and takes over the packet ids too. It returns the Session Present flag.
+// takeState makes the session the successor of a claim's session states, including their packet
+// ids. It returns the Session Present flag.
 func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	s.streak = streakOf(cl.states)
 	s.heard = s.t.rt.Mono()
@@ -201,12 +203,13 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	if inNetwork && s.hasQoS2() {
 		s.PacketIDs.scatter()
 	}
-	// With Session Present, a device that has only seen its twin's session might never subscribe.
+	// The session has filters of another device with this client id, and none that were subscribed
+	// here. With Session Present, this device might never subscribe.
 	if len(s.twinsFilters()) > 0 && !s.hasSubscribedHere() {
 		return false
 	}
-	// If the latest state is Taken, the session moved on to a broker that cannot be reached. The
-	// client must then forget the packet ids that are not known here, and repeat the subscriptions
+	// If the inherited state is Taken, the session had moved on to a broker that cannot be reached.
+	// The client must then forget the packet ids that are not known here, and repeat the subscriptions
 	// that it has made there.
 	if inherited != nil && inherited.Taken {
 		return !s.hasQoS2() && !s.lacksListedTopic()

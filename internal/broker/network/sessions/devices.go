@@ -74,7 +74,7 @@ type Front struct {
 	Added func(*Subscription)
 	// Removed closes the consumer of a filter that the client has unsubscribed on another broker.
 	Removed func(filter string)
-	// Probe sends a PUBREL. The answer belongs to Device.Completed.
+	// Probe sends a PUBREL to test the connection. The front passes the PUBCOMP to Device.Completed.
 	Probe func(id uint16)
 }
 
@@ -138,7 +138,7 @@ func (t *Devices) connectionClosed(c *conn.Conn) {
 	s.conn = nil
 	s.front = Front{}
 	s.history.unfinished = nil
-	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
+	if s.header.Provisional { // delete everything at the expiry, whatever this user may delete
 		s.perms = nil
 	}
 	asDevice(s).startWillDelay()
@@ -228,7 +228,7 @@ func (t *Devices) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
 		return false
 	}
 	isReplaced := s.roams() && s.header.Login == c.Login && s.header.yieldsTo(c)
-	// Only a quarter of AnswerTime is used. The rest is for a probe and for the session state.
+	// Wait only a quarter of AnswerTime. The rest is for probing the connection and sending the state.
 	return isReplaced && s.conn.AwaitEnd(conn.BeforeReplacing(roaming.AnswerTime/4), done)
 }
 
@@ -266,7 +266,7 @@ func (t *Devices) OnSessionMessage(text []byte, from roaming.Route) (valid bool)
 	return t.onMessage(m, from)
 }
 
-// hasRoomFor reports whether this broker can take the session in a neighbour's Yield.
+// hasRoomFor reports whether this broker can adopt the session that a neighbour offers in m.Yield.
 func (t *Devices) hasRoomFor(m *sessionMessage, from roaming.Route) bool {
 	s := t.byClientID[m.ClientID]
 	isFull := s == nil && len(t.byClientID) >= MaxSessions

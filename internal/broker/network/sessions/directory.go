@@ -21,8 +21,8 @@ const (
 	recordVersion = 1
 	// maxListings limits the directory. Devices beyond it get their backlog when their broker returns.
 	maxListings = 4 * MaxSessions
-	// A broker lists its sessions in slices, so that its links and its loop stay responsive. All
-	// neighbours share one slice for each pause.
+	// A broker sends its neighbours the listings of at most listSlice sessions in all per listPause,
+	// so that its links and its loop stay responsive.
 	listSlice = 500
 	listPause = 20 * time.Millisecond
 )
@@ -35,21 +35,22 @@ type directory struct {
 	byClientID map[string]map[listingKey]*listing
 	count      int
 	lists      []unsentList
-	listsBegun uint64 // the latest listMark.Number
+	listsBegun uint64 // the number of lists of sessions that this run has begun to send
 	sliceUsed  int    // the sessions that have been listed since the current listPause began
 	// active is set once this broker or a neighbour has had a persistent session. Until then the
 	// directory costs a network nothing.
 	active bool
 	relays bool // this broker has had two neighbours at the same time
 	review spareReview
-	// sibling is the directory of the broker's other table. Both share network durable subscriptions.
+	// sibling is the directory of Subscribers for that of Devices, and the reverse. The same network
+	// durable subscriptions keep messages for both.
 	sibling *directory
 
-	// These fields let neighbours detect a store that was restored; see directory_restore.go.
-	run       uint64              // random
-	stored    roaming.ConnectTime // the highest that the store has had at the start
-	erased    roaming.ConnectTime // the highest that may be in no session's record
-	synced    roaming.ConnectTime // in MQTT: the highest that is known to be on disk
+	// These fields let neighbours detect that this broker's store was restored from a backup.
+	run       uint64              // random; identifies this run of the broker
+	stored    roaming.ConnectTime // the highest connect time in the store at the start
+	erased    roaming.ConnectTime // the highest connect time, in a record that outlasts sessions
+	synced    roaming.ConnectTime // in MQTT: the highest connect time known to be on disk
 	isSyncing bool
 	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.
 	wasEmptied bool
@@ -70,27 +71,27 @@ type unsentList struct {
 
 // peerEntry is what the directory stores about a neighbour.
 type peerEntry struct {
-	Relays bool `json:"relays,omitempty"` // as in directory
+	Relays bool `json:"relays,omitempty"` // it has had two neighbours at the same time
 	// Lost is when its last link ended, in ms since the epoch, or 0 while it has one.
 	Lost int64 `json:"lost,omitempty"`
-	// Name is the neighbour's. It finds the network durable subscriptions that a replacement has
-	// taken.
+	// Name is the neighbour's name. By it, this broker finds the network durable subscriptions that a
+	// replacement of the neighbour, with the same name, has taken over.
 	Name string `json:"name,omitempty"`
 	// Outdated means that the neighbour may have subscriptions that it has not listed (kept_spare.go).
 	Outdated bool `json:"outdated,omitempty"`
 
-	// Run is the listMark.Run of the neighbour's last list.
+	// Run identifies the run of the neighbour that has sent the last list of sessions.
 	Run uint64 `json:"run,omitempty"`
-	// Synced is the latest directory.synced that the neighbour has reported.
+	// Synced is the highest connect time that the neighbour has reported to be on its disk.
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
 
-	spare     []*dest.Durable   // those that its last review has found to have spare copies
-	release   func()            // nil unless its messages are held until its list begins
-	isListing bool              // its list has begun, and not ended
-	heard     bool              // it has listed its sessions since this broker started
-	listings  map[*listing]bool // false for those that the current list has not repeated yet
+	spare     []*dest.Durable   // the network durables toward it whose subscribers have all moved
+	release   func()            // releases its kept messages, if they wait for its list; or nil
+	isListing bool              // its list of sessions has begun, and not ended
+	heard     bool              // the neighbour has listed its sessions since this broker started
+	listings  map[*listing]bool // false until the current list of sessions repeats the listing
 
-	listNumber uint64         // listMark.Number of the current list
+	listNumber uint64         // the serial number of the current list
 	listLink   *channels.Link // the link of the current list, until that list ends
 }
 
@@ -99,14 +100,15 @@ type listing struct {
 	ClientID string `json:"clientId"`
 	Login    string `json:"login,omitempty"`
 	holds
-	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
+	// After is this broker's message sequence when it heard of the subscription. Only kept messages
+	// with later sequences belong to the subscription.
 	After int64 `json:"after"`
 	// Listed is a connect time that the neighbour's store has reached, unless the store was restored
 	// from a backup that lacks the subscription.
 	Listed roaming.ConnectTime `json:"listed,omitempty"`
 	// Taken means that the subscriber's later broker gets all messages that are kept for it.
 	Taken bool `json:"taken,omitempty"`
-	// Fed means that Group has got the kept messages on this broker; see feedGroups.
+	// Fed means that the kept messages have been copied into the shared subscription Group here.
 	Fed bool `json:"fed,omitempty"`
 	// Forgotten means that the neighbour has returned with an older store, which lacks the
 	// subscription.
@@ -116,10 +118,10 @@ type listing struct {
 	// heardAt is when this broker first heard of the subscription, on its monotonic clock. It is 0 if
 	// that was in an earlier run.
 	heardAt time.Duration
-	// leftAt is when this broker heard of Left, in ms since the epoch, or 0 if that was in an earlier
-	// run or with the first news of the subscription.
+	// leftAt is when this broker heard that the session had left the neighbour, in ms since the epoch.
+	// It is 0 if that was in an earlier run, or in the first listing of the subscription.
 	leftAt int64
-	copy   *dest.Durable // the part that gets the kept messages until Taken is set, or nil
+	copy   *dest.Durable // the durable subscription that the kept messages are copied into, or nil
 }
 
 type listingKey struct {
@@ -128,7 +130,7 @@ type listingKey struct {
 	group string
 }
 
-// directoryRecord has Entry, Listing or Erased.
+// directoryRecord is a stored record of the directory. One of Entry, Listing and Erased is set.
 type directoryRecord struct {
 	Version int                 `json:"version"`
 	Peer    message.BrokerID    `json:"peer"`
@@ -145,15 +147,15 @@ type holds struct {
 	Left        bool                `json:"left,omitempty"`
 	Gone        bool                `json:"gone,omitempty"`
 
-	// The rest lets the neighbour continue the subscription. It is sent from 0.6.0 on.
-	Subscribed roaming.ConnectTime `json:"subscribed,omitempty"` // of the Subscription; never 0
+	// The remaining fields let the neighbour continue the subscription. They are sent from 0.6.0 on.
+	Subscribed roaming.ConnectTime `json:"subscribed,omitempty"` // Subscription.ConnectTime; never 0
 	Selector   string              `json:"selector,omitempty"`
 	NoLocal    bool                `json:"noLocal,omitempty"`
-	User       string              `json:"user,omitempty"`  // as in sessionState
-	Owner      string              `json:"owner,omitempty"` // as in sessionState
+	User       string              `json:"user,omitempty"`  // the session's user
+	Owner      string              `json:"owner,omitempty"` // the encoded access.Owner
 	Device     deviceHolds         `json:"device,omitzero"`
-	// Announced is session.announced, in Subscribers. A restore is detected by it and not by
-	// ConnectTime, whose latest value a mere crash can lose.
+	// Announced, in Subscribers, is the connect time at which the subscription was last announced. It
+	// reveals a restored backup. ConnectTime cannot, because a mere crash can lose its latest value.
 	Announced roaming.ConnectTime `json:"announced,omitempty"`
 }
 
@@ -163,7 +165,8 @@ type listMark struct {
 	Begins bool `json:"begins,omitempty"`
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
-	// Run, Stored and Synced are as in directory. They come with Begins, from 0.6.0 on.
+	// Run identifies the sender's run. Stored is the highest connect time in its store at its start,
+	// and Synced the highest that is on its disk now. They come with Begins, from 0.6.0 on.
 	Run    uint64              `json:"run,omitempty"`
 	Stored roaming.ConnectTime `json:"stored,omitempty"`
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
@@ -242,7 +245,7 @@ func (t *table) LinksChanged(peer message.BrokerID) {
 		return
 	}
 	d.holdUntilListed(peer)
-	for _, id := range d.retiredPeers() { // the peer may replace one, and get its messages
+	for _, id := range d.retiredPeers() { // peer may replace a retired broker, and get its messages
 		t.adoptFrom(id)
 	}
 	if !d.relays && t.network.Neighbours() > 1 {
@@ -265,7 +268,7 @@ func (d *directory) lose(peer message.BrokerID) {
 	if !d.t.outlivesBrokers() {
 		return
 	}
-	d.t.rt.Soon(func() { // when its bridge has taken back the unconfirmed messages
+	d.t.rt.Soon(func() { // by then the peer's bridge has taken back the unconfirmed messages
 		if d.isAbsent(peer) && !d.t.rt.Stopping() {
 			d.t.seekSuccessors(peer)
 		}
@@ -274,7 +277,7 @@ func (d *directory) lose(peer message.BrokerID) {
 
 // forget removes the listings of a neighbour whose subscriptions no longer move.
 func (d *directory) forget(peer message.BrokerID) {
-	if d.t.network.IsNeighbour(peer) { // by another link
+	if d.t.network.IsNeighbour(peer) { // it is still a neighbour over another link
 		return
 	}
 	for _, l := range d.listingsOf(peer) {
@@ -329,8 +332,8 @@ func (d *directory) beginList(l unsentList) {
 	d.sendSlice()
 }
 
-// sendSlice lists as many sessions as the current slice has room for. A short list must not wait
-// for the pause after another neighbour's list: a broker's first subscription reaches the
+// sendSlice sends the listings of as many sessions as listSlice still allows. A short list must not
+// wait for the pause after another neighbour's list: a broker's first subscription reaches the
 // neighbours in these lists, and they need its name by the time that it is confirmed.
 func (d *directory) sendSlice() {
 	t := d.t
@@ -420,11 +423,11 @@ func (h *holds) listed() roaming.ConnectTime {
 	return cmp.Or(h.Announced, h.ConnectTime)
 }
 
-// isOfOtherList reports whether a mark belongs to a list that the current list has replaced. A
-// neighbour begins a new list on each new link, while the old list may still be on a parallel link.
+// isOfOtherList reports whether m begins or ends a list of sessions that a newer list has replaced.
+// A neighbour begins a list on each new link, while the old list may still be on a parallel link.
 func (p *peerEntry) isOfOtherList(m *listMark, link *channels.Link) bool {
 	if m.Begins {
-		// After an absence no list is current, so every mark with Begins counts.
+		// After an absence no list is current, so any list that begins is accepted.
 		return p.Lost == 0 && m.Run == p.Run && m.Number < p.listNumber
 	}
 	return m.Ends && link != p.listLink
@@ -435,7 +438,7 @@ func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMa
 		d.activate()
 	}
 	p := d.peer(peer)
-	// The other list's end would remove subscriptions that exist, and so give up their kept messages.
+	// Ignore a replaced list. Its end would remove listings that are valid, and their kept messages.
 	if p.isOfOtherList(m, link) {
 		if m.Begins { // the current list has already shown what the neighbour has forgotten
 			p.endHold()
@@ -476,8 +479,8 @@ func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMa
 	}
 }
 
-// ofReplacedPeers returns the listings of neighbours that have returned with a new store, as far as
-// no messages are kept for them. One without a store does so at each start.
+// ofReplacedPeers returns the listings of neighbours that have returned with a new store, unless
+// messages are kept for the listings. A neighbour without a store returns like that at each start.
 func (d *directory) ofReplacedPeers() (all []*listing) {
 	for _, id := range d.retiredPeers() {
 		for l := range d.peers[id].listings {
@@ -495,7 +498,7 @@ func (d *directory) onHolds(peer message.BrokerID, m *sessionMessage) {
 		d.remove(l)
 		l = nil
 	}
-	// A subscription in a full list is older than the link, so any kept message may belong to it.
+	// A subscription in a neighbour's full list predates the link, so any kept message may be for it.
 	isOlder := d.peer(peer).isListing && m.Holds.Subscribed != 0 && (l == nil || l.Subscribed == 0)
 	if l == nil {
 		if m.Holds.Gone || d.count >= maxListings {
@@ -599,7 +602,7 @@ func (d *directory) latest(clientID, login, topic string) (found *listing) {
 		if l == nil || l.Login != login {
 			continue
 		}
-		// A stand-in has the connect time of the session that it stands for.
+		// A stand-in has the connect time of the real session, so in a tie prefer one that has not left.
 		if found == nil || l.ConnectTime > found.ConnectTime ||
 			(l.ConnectTime == found.ConnectTime && found.Left) {
 			found = l

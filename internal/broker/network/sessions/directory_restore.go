@@ -16,9 +16,8 @@ import (
 // above it. Until then it holds their messages back, because the restored broker would drop them.
 //
 // An MQTT session is also adopted if it has only connected since the backup, because its restored
-// expiry and packet ids are wrong. That would be too much after a crash, which loses the last
-// connect times too. So the store must be behind a connect time that the broker has reported as
-// synced.
+// expiry and packet ids are wrong. A mere crash loses the last connect times too, but must cause no
+// adoption. So the store must lack a connect time that the broker has reported to be on disk.
 
 func (d *directory) firstMark() *listMark {
 	m := &listMark{Begins: true, Relays: d.relays}
@@ -51,14 +50,15 @@ func (d *directory) noteErased(at roaming.ConnectTime) {
 	}
 }
 
-// nextMade returns Subscription.Made for a new MQTT subscription, and stores it as the highest
+// nextMade returns the time at which a new MQTT subscription is made, and stores it as the highest
 // time. The time of the connect would not do, because a backup may be taken between two subscribes.
 func (d *directory) nextMade() roaming.ConnectTime {
 	d.noteTime(max(d.erased+1, d.t.network.NextConnectTime(0)))
 	return d.erased
 }
 
-// noteTime stores the time of an MQTT connect or subscribe, and then reports it as synced.
+// noteTime stores the time of an MQTT connect or subscribe, and tells the neighbours once that time
+// is on disk.
 func (d *directory) noteTime(at roaming.ConnectTime) {
 	d.noteErased(at)
 	if d.isSyncing || d.synced == d.erased || !d.t.rt.Persistent {
@@ -122,8 +122,8 @@ func (p *peerEntry) endHold() {
 	}
 }
 
-// adoptForgotten adopts the subscriptions that a restored neighbour has forgotten. m is the mark
-// that begins the neighbour's list.
+// adoptForgotten adopts the subscriptions that a neighbour has forgotten because it was restored
+// from a backup. m begins the neighbour's list of sessions.
 func (d *directory) adoptForgotten(peer message.BrokerID, m *listMark) {
 	p := d.peer(peer)
 	defer p.endHold()

@@ -3,7 +3,7 @@
 //
 // Terms:
 //
-//	claim, echo    a flooded request for a client's session; the news that all have answered
+//	claim, echo    a request to all brokers for a client's session; the news that all have answered
 //	connect time   orders the connections of one client id, on all brokers
 //	successor      the session on the client's later broker; the earlier session has then "left"
 //	session state  the subscriptions, history and sources that a session sends its successor
@@ -44,15 +44,18 @@
 // pull (arrival.go). Every claim, even one that is repeated when a link opens, starts this exchange
 // again, so no session message needs to be resent.
 //
-// For the order, a session has a list of sources. Its own durable subscription is frozen, and takes
-// their messages one source after another. Meanwhile a live part, which is a further durable
-// subscription (parts.go), gets what is published; it is the last source. A session that leaves
-// before it has finished names the frozen one as a source, followed by its remaining sources. The
-// first live source has all later messages, because the publishers' brokers have never ceased to
-// know it. It is read until they know the successor too.
+// For the order, a session has a list of sources. Its own durable subscription is frozen (it gets
+// no published messages), and takes the sources' messages one source after another. Meanwhile a
+// live part gets what is published; it is the last source. A part is any further durable
+// subscription of the same filter (parts.go). A session that leaves before it has finished names
+// its frozen subscription as a source, followed by its remaining sources. The first live source has
+// all later messages, because the publishers' brokers have never ceased to know it. It is read
+// until they know the successor too.
 //
-// All sources overlap. A successor drops what it has had, and what the client has acknowledged on
-// any broker (history.go).
+// Sources may hold the same messages. A successor drops those that it has had, and those that the
+// client has acknowledged on any broker (history.go). If the history on some broker is out of
+// reach, the session has a gap, and messages in the gap get the redelivered flag
+// (subscriber_history.go).
 //
 // These are the phases of a session on one broker. A new connect leads from any of them to
 // "claiming". The expiry, or a clean start on another broker, ends the session early.
@@ -95,17 +98,18 @@
 //
 // # Outages
 //
-// Timers start questions and retries, and may cost the order. These rules need no timer:
+// Timers start queries and retries, and may cost the order. These rules need no timer:
 //
 //   - Two connections are different devices only if the older one answers a probe (twins.go).
-//   - While another broker may have an older copy of a session, the session stores all that its
-//     client acknowledges and unsubscribes (history.go).
+//   - While another broker may have an older copy of a session, the session is "unsettled": it
+//     stores all that its client acknowledges and unsubscribes (history.go).
 //   - A session that has left ends only if its successor answers, and no broker has messages on
 //     their way to it (objection.go).
-//   - Each broker knows the durable subscriptions of its neighbours' sessions (directory.go). A
+//   - Each broker has a directory of listings for its neighbours' sessions (directory.go). A
 //     device whose broker has died therefore gets what waits for it on the next (failover.go).
 //
-// With roamingClients, the directory also makes a session independent of its broker:
+// With roamingClients, the directory also makes a session independent of its broker. A neighbour
+// hands kept messages over from a stand-in, which is a session that it creates for this purpose.
 //
 //	kept.go               each neighbour of an absent broker is a source, wherever the subscriber is
 //	kept_spare.go         a neighbour stops keeping messages when all subscribers have moved

@@ -28,7 +28,7 @@ func (s *Device) takeNeighboursBacklog(filter string) {
 	st.addBacklog(l, sub)
 	s.addLivePart(sub, part{AwaitsCopy: true})
 	s.putLiveLast()
-	// No other broker is a source, so the live part need not wait for them as in putKeptFirst.
+	// No other broker is a source, so the live part need not wait until they know the subscription.
 	s.arrive().keptFirst = true
 	s.takeKept([]*sessionState{st})
 }

@@ -47,7 +47,9 @@ func (t *table) onFragment(f *fragment, from message.BrokerID) []byte {
 		total += int64(len(other))
 	}
 	if limit := t.dests.Memory.Limit(); limit > 0 && total > limit {
-		clear(t.fragments) // they may be left from broken links; the next claim repeats the others
+		// Drop all incomplete messages. Some may be left from broken links, and the next claim makes the
+		// senders of the rest send them again.
+		clear(t.fragments)
 		return nil
 	}
 	t.fragments[from] = text

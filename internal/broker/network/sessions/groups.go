@@ -12,8 +12,8 @@ import (
 // group is the sessions that have one shared subscription.
 type group struct {
 	members int
-	// reads has the names and patterns that the members receive. With a permission by {user}, each
-	// member has its own.
+	// reads has the topic names and patterns that the members receive. They differ between members if
+	// a permission contains {user}.
 	reads   map[string]*groupRead
 	index   nameindex.Index[*groupRead]
 	found   []*groupRead // the buffer for lookups in index

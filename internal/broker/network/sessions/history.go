@@ -22,15 +22,16 @@ import (
 // echo shows that the copies are gone (objection.go).
 
 const (
-	// consumedRuns is what a settled session remembers of one subscription; see audit.Digest.Add.
+	// consumedRuns limits the history of one subscription of a settled session. It counts runs of
+	// consecutive messages; see audit.Digest.Add.
 	consumedRuns = 512
-	// A record to which acknowledgements are added is written again each time, so it is small.
+	// The last record of a history is written again for each acknowledgement, so it is kept small.
 	openRecordBytes = 32 * audit.RunBytes
 	fullRecordBytes = 2048 * audit.RunBytes
-	// maxEnded is the front's limit of subscriptions.
+	// maxEnded limits the unsubscribed filters in a history. It is the front's limit of subscriptions.
 	maxEnded = 100_000
-	// maxUnknownEnded is the limit for filters that this broker has no subscription of. A client needs
-	// no permission to unsubscribe those.
+	// maxUnknownEnded is the lower limit for unsubscribes of filters that have no subscription here,
+	// because a client needs no permission for those.
 	maxUnknownEnded = 1000
 )
 
@@ -38,9 +39,9 @@ const (
 type history struct {
 	s          *session
 	consumed   map[string]*consumed           // by filter
-	ended      map[string]roaming.ConnectTime // by filter; see recordEnd
+	ended      map[string]roaming.ConnectTime // by filter: the connection that unsubscribed it
 	unfinished map[unfinished]bool
-	asking     loop.Timer // see askLater
+	asking     loop.Timer // repeats the claim, to learn whether the session may settle
 	// marked has the messages that have the redelivered flag in any copy of a subscriber's
 	// subscription, because another copy may deliver them first. hasOwnMarks means that marked
 	// includes all such messages of this broker's copy.
@@ -53,7 +54,7 @@ type consumed struct {
 	audit.Digest
 	records int    // the number of its records, which are numbered from 0
 	open    []byte // the value of the last record, if more fits into it
-	unsaved bool   // the records are outdated
+	unsaved bool   // the stored records are outdated
 }
 
 // unfinished identifies a message that the current connection has not acknowledged yet.
@@ -123,7 +124,7 @@ func historyRecordKey(filter string, n int) string {
 	return historyKey + strconv.Itoa(n) + "/" + filter
 }
 
-// appendRun stores a run of acknowledged messages (see audit.Digest) that has changed.
+// appendRun stores a run (a range of consecutive acknowledged messages) that has changed.
 func (h *history) appendRun(filter string, c *consumed, run []byte) {
 	s := h.s
 	if !s.Stored() {
@@ -265,8 +266,8 @@ func (h *history) unsettle() {
 	h.askLater()
 }
 
-// startGeneration forgets the older half of the history, and begins a new half. A device that never
-// stays long enough to settle would otherwise collect its history for ever.
+// startGeneration forgets the older half of the history, and begins a new half. A device that moves
+// too often for its session to settle would otherwise collect its history for ever.
 func (h *history) startGeneration() {
 	s := h.s
 	h.forgetEnded(s.header.Generation)
@@ -279,7 +280,7 @@ func (h *history) startGeneration() {
 	s.header.Generation = s.header.ConnectTime
 }
 
-// settle deletes the stored history. The caller must save the header.
+// settle deletes the stored history, which is not needed any more. The caller must save the header.
 func (h *history) settle() {
 	s := h.s
 	loop.Stop(&h.asking)
@@ -291,7 +292,7 @@ func (h *history) settle() {
 			delete(h.consumed, filter)
 		}
 	}
-	if !s.header.left() { // a successor has the marks only in memory
+	if !s.header.left() { // else keep marked, which a successor has only in memory
 		h.marked = audit.Digest{}
 		h.hasOwnMarks = false
 	}

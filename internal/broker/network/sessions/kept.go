@@ -25,8 +25,8 @@ import (
 // a's messages either from that part or directly. A neighbour that loses its link after the claim
 // looks for the successor itself, as a session that has left does.
 
-// standInTime is the connect time of a stand-in of Subscribers (see table.standIn). It is above
-// someTime, and below that of any connection.
+// standInTime is the connect time of a stand-in session of Subscribers. It is above someTime, and
+// below that of any connection.
 const standInTime roaming.ConnectTime = 2
 
 // backlog is the messages that this broker keeps for one subscription of an absent neighbour.
@@ -69,7 +69,7 @@ func (d *directory) hasBacklog(l *listing) bool {
 }
 
 // canAnswerClaim reports whether a listing says enough to answer a claim with a session state. A
-// subscriber's claim names its subscription, but a device's names no filter; see failover.go.
+// subscriber's claim names its subscription, but an MQTT claim does not, so the listing must.
 func (d *directory) canAnswerClaim(l *listing) bool {
 	return !d.t.isMQTT() || (d.t.outlivesBrokers() && l.Device.Filter != "")
 }
@@ -115,7 +115,7 @@ func (l *listing) subscription() *Subscription {
 		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, ConnectTime: l.Subscribed}
 }
 
-// keptState builds a session state from an element of bySession. A neighbour before 0.6.0 lists
+// keptState builds a session state from the listings of one session. A neighbour before 0.6.0 lists
 // only the topic. The state then assumes wanted, the subscription that the client asks for. The
 // result is nil if wanted is nil too, or is for another topic.
 func (t *table) keptState(listings []*listing, wanted *Subscription) *sessionState {
@@ -184,13 +184,13 @@ func (t *table) sendKept(c *roaming.Claim, to roaming.Route) {
 	for _, listings := range bySession(t.directory.keptListings(c.ClientID, c.Login)) {
 		l := listings[0]
 		st := t.keptState(listings, nil)
-		// The neighbour itself may be reachable by a detour. Its kept messages then take that detour too.
+		// If the absent neighbour itself has sent the claim by a detour, its messages take that detour.
 		if st == nil || to.Broker() == l.peer || !st.isReadableBy(to) {
 			continue
 		}
 		if c.ConnectTime > l.ConnectTime && slices.ContainsFunc(st.Subscriptions, isCarried) {
 			t.send(to, sessionMessage{ClientID: c.ClientID, Login: c.Login, Kept: st})
-		} else if t.isMQTT() && c.State == roaming.Connecting { // the connect time that it has to outbid
+		} else if t.isMQTT() && c.State == roaming.Connecting { // send the connect time to outbid
 			t.network.Answer(to, roaming.Claim{ClientID: c.ClientID, Login: c.Login,
 				State: roaming.Left, ConnectTime: l.ConnectTime})
 		}
@@ -223,7 +223,8 @@ func (s *session) onLateKept(st *sessionState) {
 	}
 }
 
-// putLiveLast makes the live parts wait, so that kept messages can still be put before them.
+// putLiveLast makes the live parts the last source and stops their draining, so that kept messages
+// can still be put before them.
 func (s *session) putLiveLast() {
 	h := &s.header
 	if live := s.t.liveSource(); !slices.Contains(h.Sources, live) {
@@ -262,7 +263,7 @@ func (s *session) takeKept(kept []*sessionState) {
 		var wanted []backlog
 		for _, b := range st.backlogs {
 			switch {
-			case !s.t.directory.hasBacklog(b.listing): // it has been taken or given up already
+			case !s.t.directory.hasBacklog(b.listing): // the kept messages were taken or given up already
 			case slices.Contains(st.Subscriptions, b.sub) && s.continues(b.sub):
 				// The caller has removed from the state each subscription that the client has replaced.
 				wanted = append(wanted, b)
@@ -314,7 +315,7 @@ func (t *table) onKeptPull(m *sessionMessage, from roaming.Route) *session {
 		}
 	}
 	s := t.sessionFor(m.ClientID, m.Login, from)
-	if s == nil && p.Only != nil && p.Only.Kept { // they go through the neighbour after all
+	if s == nil && p.Only != nil && p.Only.Kept { // the messages go to the listing's broker after all
 		t.network.Send(from, sessionMessage{ClientID: m.ClientID, Login: m.Login,
 			Progress: &progress{Number: p.Number, Done: true}}.encode())
 	}
@@ -330,12 +331,12 @@ func (t *table) applyPull(p *pull, listings []*listing, from roaming.Route) (ask
 			continue
 		}
 		to, isSubscribed := p.To[sub.Filter]
-		// A successor without an ID keeps no messages any more.
+		// A successor without an ID has no durable subscription for the filter any more.
 		isChanged := to.ID == 0 || (to.Definition != "" && to.Definition != definitionOf(sub))
 		isReplaced := isChanged || sub.ConnectTime < p.Ended[sub.Filter]
 		isAsked := p.All || (p.Only != nil && p.Only.ConnectTime == l.source(t.rt.ID).ConnectTime)
 		switch {
-		case !isSubscribed || isReplaced: // one broker would delete the messages too
+		case !isSubscribed || isReplaced: // a single broker would delete the messages too
 			t.directory.setTaken(l)
 		case isAsked && t.reaches(from, l):
 			asked = append(asked, l)
@@ -364,7 +365,7 @@ func (t *table) reaches(to roaming.Route, l *listing) bool {
 	})
 }
 
-// standIn copies the kept messages of an element of bySession into a session that has left, and
+// standIn copies the kept messages of one session's listings into a session that has left, and
 // returns that session. If there is none, it creates a stand-in: a session that exists only to hand
 // these messages over. follows is then the connect time of the successor.
 func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *session {
@@ -386,7 +387,7 @@ func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *sessi
 	return s
 }
 
-// adoptBacklog gives a stand-in the subscription of a backlog.
+// adoptBacklog gives a stand-in the subscription for which the messages of b were kept.
 func (s *session) adoptBacklog(b backlog) *Subscription {
 	s.header.User = b.listing.User
 	s.perms = nil
@@ -395,7 +396,8 @@ func (s *session) adoptBacklog(b backlog) *Subscription {
 	return sub
 }
 
-// continueOwner sets the access.Owner, which is given encoded, of a subscription and its parts.
+// continueOwner sets the user whose permissions limit what a subscription and its parts keep. owner
+// is an encoded access.Owner.
 func (s *session) continueOwner(sub *Subscription, owner string) {
 	all, _ := s.durablesOf(sub)
 	for _, d := range all {
@@ -403,7 +405,7 @@ func (s *session) continueOwner(sub *Subscription, owner string) {
 	}
 }
 
-// decodeOwner returns nil if a subscription has no owner. It then keeps all that it gets.
+// decodeOwner decodes an access.Owner. With nil, no user's permissions limit what is kept.
 func (t *table) decodeOwner(text string) *access.Owner {
 	owner, _ := t.access.DecodeOwner([]byte(text))
 	return owner
@@ -459,7 +461,7 @@ func (s *session) fillCopy(l *listing) {
 func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
 	p := d.peer(peer)
 	since := time.Duration(d.t.rt.Wall()-p.Lost) * time.Millisecond
-	if !p.heard { // it may have run for as long as this broker was down
+	if !p.heard { // the neighbour may have run for as long as this broker was down
 		since = min(since, d.t.rt.Mono()-d.t.rt.Started)
 	}
 	return max(0, since)

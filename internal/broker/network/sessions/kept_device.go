@@ -21,8 +21,8 @@ import (
 //     filter has Subscription.Presumed until the device repeats it.
 //   - It expires. Neighbours do not know since when it is offline, so they count from the adoption.
 
-// deviceHolds is the part of holds that only an MQTT session has. The fields are as in Subscription
-// and header.
+// deviceHolds is the part of a listing that only an MQTT session has. Expiry and Born are the
+// session's, and the other fields are those of the Subscription.
 type deviceHolds struct {
 	Filter            string              `json:"filter"`
 	QoS               uint8               `json:"qos,omitempty"`
@@ -69,7 +69,7 @@ func (l *listing) deviceSubscription() *Subscription {
 func (s *Device) standIn(backlogs []backlog, isNew bool) {
 	if h, first := &s.header, backlogs[0].listing; isNew {
 		h.Login = first.Login
-		h.ConnectTime = max(first.ConnectTime, standInTime) // only a later clean start may end it
+		h.ConnectTime = max(first.ConnectTime, standInTime) // only a later clean start may end s
 		h.Expiry = first.Device.Expiry
 		h.OfflineSince = s.t.rt.Wall()
 		h.Partial = true
@@ -87,7 +87,7 @@ func (s *Device) standIn(backlogs []backlog, isNew bool) {
 	}
 }
 
-// announceOwner lists a subscription again that has been listed before it got its owner.
+// announceOwner repeats a subscription's listing, because the first was sent before owner was set.
 func (s *Device) announceOwner(sub *Subscription, owner string) {
 	if owner != "" {
 		s.announce(sub)
@@ -95,7 +95,7 @@ func (s *Device) announceOwner(sub *Subscription, owner string) {
 }
 
 func (s *Device) prepareCopy(l *listing, _ *dest.Kept) {
-	if s.perms == nil { // the device has not been here since the start
+	if s.perms == nil { // the device has not connected since this broker's start
 		l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
 	}
 }
@@ -139,9 +139,10 @@ func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 	known = max(known, h.Merged)
 	kept := slices.DeleteFunc(cl.kept, func(st *sessionState) bool { return !s.accepts(st) })
 	for _, st := range kept {
-		if st.ConnectTime > known && st.ConnectTime >= h.Born { // the latest state is out of reach
+		// The client's latest session is on an absent broker, and only its listings are known.
+		if st.ConnectTime > known && st.ConnectTime >= h.Born {
 			h.Partial = true
-			h.Expiry = max(h.Expiry, st.Expiry) // as in inherit
+			h.Expiry = max(h.Expiry, st.Expiry) // the session must be stored, whatever the client asks for
 		}
 	}
 	arrived := slices.DeleteFunc(s.durableSubscriptions(), func(sub *Subscription) bool {
@@ -161,8 +162,8 @@ func (s *Device) acceptKept(st *sessionState) {
 	}
 }
 
-// takeKeptFilters is takeKept for an MQTT session. It returns the added subscriptions. hasNew says
-// that other subscriptions have only just come to this broker.
+// takeKeptFilters makes kept messages sources of an MQTT session. It returns the subscriptions that
+// it adds for them. hasNew says that other subscriptions have only just come to this broker.
 func (s *Device) takeKeptFilters(kept []*sessionState, hasNew bool) (added []*Subscription) {
 	h := &s.header
 	s.t.directory.dropEnded(new(s.claim()), roaming.Route{})
@@ -187,8 +188,7 @@ func (s *Device) takeKeptFilters(kept []*sessionState, hasNew bool) (added []*Su
 // addKeptFilters adds the subscriptions of a kept state that the session lacks, with live parts.
 func (s *Device) addKeptFilters(st *sessionState) (added []*Subscription) {
 	h := &s.header
-	// This session has merged that one, so the client has unsubscribed any filter that is missing
-	// here.
+	// If this session has merged the listed one, the client has unsubscribed any filter missing here.
 	if st.ConnectTime <= h.Merged && (st.Taken || !h.Adopted || !h.Partial) {
 		return nil
 	}
@@ -243,7 +243,7 @@ func (s *Device) advertise(sub *Subscription) {
 	d := s.durable(sub.Durable)
 	if sub.Shared {
 		d = s.t.dests.FindDurable(message.SharedClientID, sub.Durable)
-		if d != nil && !d.Remote { // another member has done that
+		if d != nil && !d.Remote { // another member has advertised the shared subscription
 			return
 		}
 		s.devices.MemberAdopted.Notify(sub)
@@ -258,7 +258,7 @@ func (s *Device) adoptOffline(cl *claim, latest *sessionState, resumed bool) {
 	h := &s.header
 	owners := s.encodedOwners()
 	maps.Copy(owners, latest.Owners)
-	s.DropWill() // it is that of an earlier connection
+	s.DropWill() // any will here is that of an earlier connection
 	cl.Born = max(h.Born, latest.Born)
 	h.Adopted = true
 	h.Partial = latest.Partial

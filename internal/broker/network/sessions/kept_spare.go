@@ -14,20 +14,21 @@ import (
 )
 
 // A network durable subscription goes on collecting for an absent neighbour whose subscribers have
-// moved away. If all of them have, its messages are spare copies, which never become dead letters.
-// Once each has also taken its kept messages, they are dropped.
+// moved away. If all of them have moved, its messages are spare copies, which never become dead
+// letters. Once each subscriber has also taken its kept messages, the spare copies are dropped.
 //
 // The bridge records the neighbour's subscribers in network.DurableMetadata.Members, which shows
-// that the directory lacks none of them. A subscription that is made later is missing from both. So
-// nothing is dropped once a claim shows that the neighbour still runs, or has a subscription that
-// is not listed here.
+// that the directory lacks none of them. A subscription that is made later is missing from both
+// records. So nothing is dropped once a claim shows that the neighbour still runs, or has a
+// subscription that is not listed here.
 
 const (
-	// dropDelay is how long after a change of links nothing is dropped, so that such claims can come.
+	// dropDelay is how long after a change of links no kept message is dropped, so that claims can
+	// show that an absent neighbour still runs.
 	dropDelay = 3 * time.Second
-	// reviewDelay collects the changes of many listings, because a review reads all of a neighbour's.
+	// reviewDelay batches changes of listings, because reviewSpares reads all of a neighbour's.
 	reviewDelay = 200 * time.Millisecond
-	// allSpare is a time before the arrival of any message, so SetSpareAfter makes all of them spare.
+	// allSpare is a time before any message arrived, so SetSpareAfter treats all as spare copies.
 	allSpare = 1
 )
 
@@ -36,20 +37,20 @@ type need int
 
 const (
 	needsNothing need = iota
-	needsSpares       // they have moved, but it may have a message that their new brokers lack
+	needsSpares       // the subscribers have moved, but their new brokers may lack a message
 	needsAll
 )
 
-// spareReview schedules the calls of reviewSpares.
+// spareReview schedules reviewSpares, which decides whether kept messages are still needed.
 type spareReview struct {
 	due   map[message.BrokerID]bool // the neighbours of the next review
-	timer loop.Timer                // set while one waits for reviewDelay
+	timer loop.Timer                // set while a review waits for reviewDelay
 	delay loop.Timer                // set during dropDelay
-	// withSpares has the neighbours whose peerEntry.spare is not empty.
+	// withSpares has the neighbours for which messages are kept although their subscribers have moved.
 	withSpares map[message.BrokerID]bool
 }
 
-// holdDrops keeps spare copies from being dropped for dropDelay.
+// holdDrops keeps messages whose subscribers have moved from being dropped for the next dropDelay.
 func (d *directory) holdDrops() {
 	if !d.t.outlivesBrokers() {
 		return
@@ -110,7 +111,8 @@ func (d *directory) reviewDue() {
 	}
 }
 
-// reviewSpares tells the network durable subscriptions toward a neighbour what is needed of them.
+// reviewSpares tells each network durable subscription toward a neighbour whether its messages are
+// needed, are only spare copies, or may be dropped.
 func (d *directory) reviewSpares(peer message.BrokerID) {
 	p := d.peers[peer]
 	var needs map[*dest.Durable]need
@@ -123,7 +125,7 @@ func (d *directory) reviewSpares(peer message.BrokerID) {
 	mayDrop := d.isGone(peer) || (d.review.delay == nil && !p.Outdated)
 	isSpare := map[*dest.Durable]bool{}
 	for _, kept := range slices.SortedFunc(maps.Keys(needs), byNumber) {
-		if own[kept.Dest.Name] == nil { // the sibling reviews it
+		if own[kept.Dest.Name] == nil { // the other table's directory reviews this topic
 			continue
 		}
 		if n := d.needOfOverlapping(kept, needs); n != needsAll {
@@ -157,7 +159,7 @@ func (d *directory) isGone(peer message.BrokerID) bool {
 }
 
 // needsOf returns the network durable subscriptions toward a neighbour whose subscribers are all
-// listed and have all moved, with what those need.
+// listed and have all moved, each with what its subscribers still need of it.
 func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 	subscribers := map[message.Destination][]listedSubscriber{}
 	byTopic := map[message.Destination]need{}
@@ -186,14 +188,14 @@ func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 	return needs
 }
 
-// listedSubscriber is a durable subscription on a neighbour, and the heardAt of its listing.
+// listedSubscriber is a durable subscription on a neighbour, and when this broker heard of it.
 type listedSubscriber struct {
 	key     network.DurableKey
 	heardAt time.Duration
 }
 
-// expectedSums returns the values of DurableMetadata.Members which show that the directory lacks
-// none of the subscribers that the bridge to a neighbour knew.
+// expectedSums returns checksums of the listed subscribers. If DurableMetadata.Members is among
+// them, the directory lacks none of the subscribers that the bridge to the neighbour knew.
 func (d *directory) expectedSums(peer message.BrokerID,
 	listed []listedSubscriber) []network.SubscriberSum {
 	slices.SortFunc(listed, func(a, b listedSubscriber) int {
@@ -256,7 +258,7 @@ func (t *table) HadLeft(subscriber network.DurableKey, peer message.BrokerID, wa
 
 func (d *directory) needOf(l *listing) need {
 	switch {
-	case l.Group != "" && !l.Fed: // its messages are the group's, and no session takes them
+	case l.Group != "" && !l.Fed: // no session takes a shared subscription's messages
 		return needsAll
 	case l.Taken && d.t.isMQTT() && !d.isGone(l.peer):
 		return needsSpares // a device adds filters without a claim, so its listings may lack some
@@ -290,7 +292,7 @@ func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
 	if !d.t.outlivesBrokers() {
 		return
 	}
-	if c.For == d.t.rt.ID && from.Flooded { // the sender takes this broker for absent
+	if c.For == d.t.rt.ID && from.Flooded { // the sender believes that this broker is absent
 		d.t.network.Answer(from, roaming.Claim{ClientID: c.ClientID, State: roaming.Left})
 	}
 	sender := from.Broker()
@@ -300,7 +302,7 @@ func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
 		isSameSession := l.Login == c.Login && l.ConnectTime >= c.Born
 		isOfSender := l.peer == sender && isSameSession
 		if isOfSender && c.State != roaming.Left && c.User == "" && c.ConnectTime > l.ConnectTime {
-			l.ConnectTime = c.ConnectTime // the neighbour lists a subscription only when it arrives
+			l.ConnectTime = c.ConnectTime // a mere connect sends no new listing
 			d.putListing(l)
 		}
 	}
@@ -324,7 +326,7 @@ func (d *directory) setTaken(l *listing) {
 	l.copy = nil
 	switch {
 	case !d.isListed(l):
-	case !d.canAnswerClaim(l): // the originals go to the neighbour, and serve each later session here
+	case !d.canAnswerClaim(l): // the messages stay for the neighbour, and for later sessions here
 	case l.Forgotten:
 		d.remove(l)
 	case d.isAbsent(l.peer):
@@ -344,7 +346,7 @@ func (d *directory) resetTaken(peer message.BrokerID) {
 		if l.Taken || l.Fed {
 			l.Taken = false
 			l.Fed = false
-			l.After = d.t.rt.Sequence() // the subscriber's later broker has got the earlier ones
+			l.After = d.t.rt.Sequence() // the subscriber's later broker has got the earlier messages
 			d.putListing(l)
 		}
 	}

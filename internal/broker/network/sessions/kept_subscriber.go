@@ -52,8 +52,8 @@ func (s *subscriber) completeYield(st *sessionState) bool {
 }
 
 // beginWithKept prepares a session that has just got its subscription for kept messages, which must
-// come before all new ones. An older copy on this broker needs none of this: it has collected the
-// same messages, behind older ones.
+// come before all new messages. A subscription that existed here before needs no preparation: it
+// has collected the same messages, behind its older ones.
 func (s *subscriber) beginWithKept(kept []*sessionState) {
 	h := &s.header
 	i := slices.IndexFunc(kept, func(st *sessionState) bool { return len(st.Subscriptions) > 0 })

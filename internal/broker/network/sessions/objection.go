@@ -12,11 +12,11 @@ import (
 )
 
 // No broker forgets anything about a move because time has passed. It floods a claim, and forgets
-// only if the echo is complete: every broker has answered, and none objects. Timers decide when it
-// asks.
+// only if the echo is complete: every broker has answered, and none objects. Timers only decide
+// when the claim is sent.
 
 const (
-	// tellDelay collects the unsubscribes that the session's earlier brokers must hear of.
+	// tellDelay batches the unsubscribes that the session's earlier brokers must hear of.
 	tellDelay = 100 * time.Millisecond
 	// A message that has waited this long for a link is a backlog, and not ordinary traffic.
 	backlogAge = time.Second
@@ -34,7 +34,7 @@ func (t *table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 	if s == nil || !s.header.left() || s.header.Login != c.Login {
 		return false
 	}
-	// A connect asks only whether the session's old history is still needed.
+	// For a connect, object only if this session may still hold messages that the history must filter.
 	return c.State != roaming.Connecting || !s.departure.wasCurrent
 }
 
@@ -73,7 +73,7 @@ func (t *table) hasBacklog(d *dest.Durable) bool {
 	q.EachHeld(check)
 	q.EachPending(func(e *queue.Entry) bool {
 		check(e)
-		return false // the first is the oldest
+		return false // the first pending entry is the oldest
 	})
 	return found
 }
@@ -93,8 +93,8 @@ func (t *table) isCutOffOn(topic string) bool {
 	})
 }
 
-// hasOwnObjection reports whether this broker itself suspects that another has the session, or that
-// a message can still come twice.
+// hasOwnObjection reports whether the session must stay unsettled by what this broker knows:
+// another broker may have a copy of the session, or a message can still come twice.
 func (s *session) hasOwnObjection() bool {
 	if s.header.HasRepeats && !s.isEmpty() {
 		return true
@@ -110,7 +110,7 @@ func (s *session) hasOwnObjection() bool {
 	if !s.t.isMQTT() { // a subscriber's filter names no topic
 		return false
 	}
-	for filter := range s.history.ended { // a copy of the session over there would revive the filter
+	for filter := range s.history.ended { // an unreachable copy of the session may revive the filter
 		topic := message.Destination{Kind: message.Topic, Name: DestinationName(filter)}
 		if dest.CheckName(topic) == nil && s.t.isCutOffOn(topic.Name) {
 			return true

@@ -14,7 +14,7 @@ import (
 // PacketIDs has the unfinished exchanges of an MQTT session, in both directions.
 type PacketIDs struct {
 	s         *session
-	received  map[uint16]string // the sender's user, as in header.User
+	received  map[uint16]string // by packet id: the user who sent the PUBLISH of QoS 2
 	flights   map[uint16]*Flight
 	lastID    uint16
 	lastOrder uint64
@@ -56,8 +56,8 @@ func (p *PacketIDs) Receive(id uint16) bool {
 }
 
 // Reuse frees a packet id that another user has left unreleased. Call it for a PUBLISH without the
-// DUP flag, which cannot repeat that user's, and would otherwise be confirmed and dropped as a
-// duplicate.
+// DUP flag, which cannot be a repeat of that user's PUBLISH, but would be confirmed and dropped as
+// a duplicate.
 func (p *PacketIDs) Reuse(id uint16) {
 	if user := p.received[id]; user != "" && user != p.s.header.User {
 		p.Forget(id)
@@ -171,9 +171,9 @@ func (p *PacketIDs) reserve(st *sessionState) {
 	}
 }
 
-// scatter continues at a random packet id. The client may have unreleased ones from a broker that
-// cannot be reached, and would take a message with such an id for a duplicate. reserve protects
-// those ids once that broker is back.
+// scatter makes the next packet id a random one. The client may have unreleased ids from a broker
+// that cannot be reached, and would take a message with such an id for a duplicate. reserve
+// protects those ids once that broker is back.
 func (p *PacketIDs) scatter() { p.lastID = uint16(p.s.t.rt.Rand()) }
 
 func (p *PacketIDs) restore(key string, value []byte) error {

@@ -9,10 +9,10 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
+// partPrefix begins the name of a part, or of a durable subscription whose usual name is in use.
 const partPrefix = network.PartPrefix
 
-// livePart replaces the connect time of the part or source that gets what is published.
+// livePart is the ConnectTime of the part or source that is not frozen, and gets what is published.
 const livePart roaming.ConnectTime = 0
 
 // part is a durable subscription whose messages belong behind those of Subscription.Durable.
@@ -21,8 +21,8 @@ type part struct {
 	// ConnectTime is livePart for the part that gets what is published in place of Durable. Any other
 	// part is frozen, and was Durable during the connection made at this time.
 	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
-	// AwaitsCopy marks a live part that waits behind a neighbour's backlog; see resumeBacklogs.
-	// Releases before 0.7.0 copied that backlog straight into Durable.
+	// AwaitsCopy marks a live part that waits until a neighbour's kept messages have been copied.
+	// Releases before 0.7.0 copied those messages straight into Durable.
 	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
 	// IsMarked means that the part has kept messages, and that those which the subscriber may have
 	// received already have the redelivered flag.
@@ -65,8 +65,8 @@ func (s *session) durablesOf(sub *Subscription) (all []*dest.Durable, times []ro
 // them may make dead letters of expired messages.
 func (s *session) freeze() {
 	h := &s.header
-	// If this broker's sessions no longer move, no message can follow. The successor collects new
-	// ones.
+	// If this broker's sessions no longer move, no message could be handed over to the successor,
+	// which collects new messages itself.
 	isSuperseded := h.left() && h.Taken && s.t.network.Scope() == roaming.Alone
 	isEnding := s.departure != nil && s.departure.isEnding
 	var spareAfter int64
@@ -89,14 +89,15 @@ func (s *session) freeze() {
 }
 
 // makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.
-// The old Durable becomes a frozen part with the connect time before.
+// An old Durable with messages becomes a part: the live one if there was none, and else a frozen
+// one whose connect time is before.
 func (s *session) makeRoom(old *Subscription, before roaming.ConnectTime) {
 	sub := new(*old)
 	switch d := s.durable(sub.Durable); {
 	case d == nil:
 		sub.Durable = s.client.createDurable(sub, false)
 	case d.Size() > 0:
-		if sub.part(livePart) == "" { // Durable gets what is published, and goes on doing so
+		if sub.part(livePart) == "" { // the old Durable gets what is published, and goes on doing so
 			before = livePart
 		}
 		d.Successor = nil

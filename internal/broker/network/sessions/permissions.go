@@ -9,7 +9,7 @@ import (
 
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
 // it. A user other than the session's must be allowed to read all that it subscribes to. Anybody
-// may resume a session that has no user, but only provisionally without that permission.
+// may resume a session that has no user, but without that permission the session is Provisional.
 func (s *Device) checkUser(r *access.Permissions, ends bool) error {
 	if r == nil || s.hasUser() && r.IsUser(s.header.User) || !s.hasUser() && !ends {
 		return nil
@@ -63,7 +63,7 @@ func (s *Subscription) withPermissions(r *access.Permissions) *Subscription {
 	if r != nil && !s.KeepsOwn() {
 		if reads = r.Readable(s.topic()); slices.Contains(reads, s.Topic) {
 			reads = nil
-		} else if reads == nil { // the permission may come back
+		} else if reads == nil { // the user may read nothing now, but the permission may come back
 			reads = s.Reads
 		}
 	}

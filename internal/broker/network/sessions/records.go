@@ -19,10 +19,10 @@ type records struct{ sessions, directory string }
 
 var (
 	mqttRecords = records{sessions: "mqtt/", directory: "mqtt-peer/"}
-	jmsRecords  = records{sessions: "jms1/", directory: "jms1-peer/"} // 1 is their version
+	jmsRecords  = records{sessions: "jms1/", directory: "jms1-peer/"} // 1 is the format's version
 )
 
-// The parts of the keys; see the package comment.
+// The parts of the record keys, which doc.go lists under "Records".
 const (
 	numberBytes     = 16
 	subscriptionKey = "/s/"
@@ -71,7 +71,7 @@ func (s *session) erase() {
 	s.key = ""
 }
 
-// recordReader reads a record of a session that belongs to the session's client. key has no prefix.
+// recordReader reads a record that only the session's protocol knows. key lacks the session's key.
 type recordReader func(s *session, key string, value []byte) error
 
 // restore reads the directory and the sessions from a store's records, which must be sorted by key.

@@ -27,14 +27,15 @@ import (
 // session.
 
 const (
-	// firstYield gives the links time to open, and other brokers to claim what is theirs already.
+	// firstYield is the wait before a broker that is being removed first offers its sessions. It gives
+	// the links time to open, and other brokers time to claim the sessions that they have already.
 	firstYield = time.Second
 	// nextYield is how long a neighbour may take to adopt the subscriptions.
 	nextYield = 4 * time.Second
 )
 
-// yieldAfter asks a neighbour to adopt the subscriptions that have no successor, and asks the next
-// in the next round. A neighbour may be leaving too, or be of a release that adopts nothing.
+// yieldAfter asks a neighbour, after wait, to adopt the sessions that have no successor. Each round
+// asks the next neighbour, because one may be leaving too, or be of a release that adopts nothing.
 func (t *table) yieldAfter(wait time.Duration, round int) {
 	t.rt.After(wait, func() {
 		if t.rt.Stopping() {
@@ -80,7 +81,7 @@ func (s *session) encodedOwner(sub *Subscription) string {
 	return ""
 }
 
-// onYield adopts the subscription of a neighbour in its last run.
+// onYield adopts a session that a neighbour offers because that neighbour is about to be removed.
 func (t *table) onYield(m *sessionMessage, from roaming.Route) {
 	st := m.Yield
 	st.from = from
@@ -102,7 +103,7 @@ func (s *session) precedes(at roaming.ConnectTime) bool {
 func (t *table) adoptOffline(cl *claim, latest *sessionState) {
 	cl.ConnectTime = t.network.ConnectTimeAfter(latest.ConnectTime)
 	s := t.byClientID[cl.ClientID]
-	if s != nil && s.header.ConnectTime < latest.Born { // a clean start has ended it
+	if s != nil && s.header.ConnectTime < latest.Born { // a clean start has ended s
 		t.end(s)
 		s = nil
 	}
@@ -124,7 +125,7 @@ func (t *table) adoptFrom(peer message.BrokerID) {
 	d := &t.directory
 	if p := d.peers[peer]; p != nil && p.Outdated && d.isAbsent(peer) &&
 		t.network.Directory().Peer(peer).Cause == network.LongAway {
-		d.forget(peer) // it has been heard of since its list, and serves its subscribers itself
+		d.forget(peer) // the peer has been heard of since its list, and serves its subscribers itself
 	}
 	d.reviewSoon(peer)
 	if !t.mayAdoptFrom(peer) {
@@ -151,7 +152,7 @@ func (t *table) adoptFrom(peer message.BrokerID) {
 	}
 }
 
-// mayAdopt reports whether a subscription would be as safe on this broker as on another.
+// mayAdopt reports whether this broker can adopt subscriptions: it has a store, and allows them.
 func (t *table) mayAdopt() bool { return t.rt.Persistent && !t.cfg.RejectsDurables }
 
 // mayAdoptFrom is false for a neighbour that has run hopwire hand-over. That command leaves no
@@ -184,7 +185,7 @@ func (t *table) adoptListings(listings []*listing) (adopted bool) {
 	return false
 }
 
-// hasDefinitionOf reports whether a subscriber's session has the topic and selector of o.
+// hasDefinitionOf reports whether a subscriber's session has the topic and selector of st.
 func (s *session) hasDefinitionOf(st *sessionState) bool {
 	sub := s.subscriptions[jmsFilter]
 	return sub != nil && definitionOf(sub) == definitionOf(st.Subscriptions[0])
@@ -198,7 +199,7 @@ func (d *directory) forgetRetired(peer message.BrokerID) {
 		}
 		if kept.Size() == 0 {
 			kept.Delete()
-		} else { // it is still dropping them
+		} else { // it is still dropping its messages
 			d.t.rt.After(drainPoll, func() { d.reviewLater(peer) })
 		}
 	}
@@ -213,8 +214,9 @@ func (d *directory) forgetRetired(peer message.BrokerID) {
 	}
 }
 
-// feedGroups gives shared subscriptions what was kept for their members on a lost neighbour. A
-// broker with one peer does not know that peer's groups, and has left the feeding to the peer.
+// feedGroups gives shared subscriptions the messages that were kept for their members on a lost
+// neighbour. A broker with one peer does not know that peer's shared subscriptions, and has relied
+// on the peer to pass the messages to them.
 func (d *directory) feedGroups(listings []*listing) {
 	members := map[string][]*listing{}
 	for _, l := range listings {

@@ -26,16 +26,16 @@ type session struct {
 	owner  string // the client id of its durable subscriptions
 
 	conn   *conn.Conn          // nil while the client is offline
-	front  Front               // of conn
-	perms  *access.Permissions // of the latest connection since the start, or nil
-	since  time.Duration       // of the connect; monotonic
+	front  Front               // the callbacks of conn
+	perms  *access.Permissions // of the latest connection since the broker's start, or nil
+	since  time.Duration       // when the client connected; monotonic
 	expiry loop.Timer
 	// announced is the session's connect time when a subscription last began, left or returned, or 0.
 	announced roaming.ConnectTime
 
 	subscriptions map[string]*Subscription // by filter
 	history       history
-	telling       loop.Timer // see tellEarlierBrokers
+	telling       loop.Timer // repeats the claim after an unsubscribe
 
 	// At most one of arrival and departure is set.
 	arrival   *arrival
@@ -51,12 +51,12 @@ type header struct {
 	// Provisional means that the session had no user, and has a subscription that User may not read.
 	// Either the permission was withdrawn, or the session is somebody else's.
 	Provisional bool `json:"provisional,omitempty"`
-	// HasRepeats means that a subscription may have some messages twice; see takeKept.
+	// HasRepeats means that a subscription has taken kept messages, and so may have some twice.
 	HasRepeats bool `json:"hasRepeats,omitempty"`
-	// KeepUntil is when the last message has returned from the redeliveryPlugin, in ms since the
-	// epoch. A session that has left does not end before.
+	// KeepUntil is a time by which the redeliveryPlugin has returned the last postponed message, in ms
+	// since the epoch. A session that has left does not end before.
 	KeepUntil int64 `json:"keepUntil,omitempty"`
-	// GapBefore is historyGap.left in ms since the epoch, or 0 without a gap.
+	// GapBefore is when the gap in the session's history ends, in ms since the epoch; 0 without a gap.
 	GapBefore int64 `json:"doubtBefore,omitempty"`
 
 	lineage
@@ -81,19 +81,20 @@ type Subscription struct {
 	// Queue, which then outlives the subscription. It is stored because the session may expire after a
 	// restart.
 	KeepQueue bool `json:"keepQueue,omitempty"`
-	// Reads is the part of a wildcard that this user could read, or nil for all of it. It is not set
-	// if KeepsOwn.
+	// Reads has the topics of a wildcard that the session's user could read, or nil for all of them.
+	// It is not set if KeepsOwn is true.
 	Reads []string `json:"reads,omitempty"`
 	// Parts are further durable subscriptions with messages for Durable, while the session moves.
 	Parts []part `json:"parts,omitempty"`
 	// ConnectTime is that of the latest connection that has subscribed to Filter.
 	ConnectTime roaming.ConnectTime `json:"stamp,omitempty"`
-	// Made is when the subscription came into this broker's store; see directory.nextMade.
+	// Made is when the subscription came into this broker's store. It reveals a restored backup.
 	Made roaming.ConnectTime `json:"made,omitempty"`
 	// Presumed, if not 0, means that the subscription is known only from a listing with this connect
 	// time, and that the client may have unsubscribed since.
 	Presumed roaming.ConnectTime `json:"presumed,omitempty"`
-	// Sites are the latest brokers on which an MQTT client has subscribed to Filter; see twins.go.
+	// Sites are the latest brokers on which an MQTT client has subscribed to Filter. They tell apart
+	// the subscriptions of two devices that share a client id.
 	Sites []site `json:"sites,omitempty"`
 }
 
@@ -142,8 +143,7 @@ func (s *session) subscribe(sub *Subscription) (isNewDurable bool) {
 func (s *session) continuedListing(sub *Subscription) *listing {
 	h := &s.header
 	l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
-	// If that session had left, the client may have received the neighbour's messages on a third
-	// broker.
+	// If the listed session had left, the client may have received these messages on a third broker.
 	if l == nil || l.Left || l.ConnectTime < max(h.Born, s.history.ended[sub.Filter]) {
 		return nil
 	}
@@ -189,9 +189,9 @@ func (s *session) add(sub *Subscription) {
 	s.subscriptions[sub.Filter] = sub
 }
 
-// Unsubscribe removes a subscription, whose consumer must be closed, and deletes its messages.
-// The filter need not have one here, because another broker may. Unlike the other methods,
-// Unsubscribe must not be called while the broker is calling the front.
+// Unsubscribe removes a subscription, whose consumer must be closed, and deletes its messages. The
+// filter need not be subscribed here, because it may be on another broker. Unlike the other
+// methods, Unsubscribe must not be called while the broker is calling the front.
 func (s *session) Unsubscribe(filter string) {
 	s.history.forgetUnfinished(filter)
 	sub := s.subscriptions[filter]

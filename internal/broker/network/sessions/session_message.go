@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// maxSources limits lineage.Sources. The messages of further ones arrive out of order.
+	// maxSources limits a session's sources. The messages of further sources arrive out of order.
 	maxSources = 32
 	// maxStates limits the session states that a connect collects.
 	maxStates = 256
 	// maxFlights limits the packet ids of a session state, so that the front always finds a free one.
 	maxFlights = 1 << 15
-	// maxFilterBytes is the front's limit.
+	// maxFilterBytes is the longest topic filter that the MQTT front accepts.
 	maxFilterBytes = 4096
 )
 
@@ -37,10 +37,10 @@ type sessionMessage struct {
 	Yield    *sessionState `json:"yield,omitempty"`
 	Apart    bool          `json:"apart,omitempty"` // the client id belongs to different devices
 	Fragment *fragment     `json:"fragment,omitempty"`
-	// Holds and List are for the directory of a neighbour.
+	// Holds is one listing for a neighbour's directory. List begins or ends the list of all sessions.
 	Holds *holds    `json:"holds,omitempty"`
 	List  *listMark `json:"list,omitempty"`
-	// Synced is directory.synced, for a neighbour.
+	// Synced tells a neighbour the highest connect time that is on the sender's disk.
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
 }
 
@@ -57,7 +57,7 @@ type sessionState struct {
 	ConnectTime roaming.ConnectTime `json:"stamp"`
 	Born        roaming.ConnectTime `json:"born,omitempty"`
 	Taken       bool                `json:"taken,omitempty"`
-	Rounds      int                 `json:"rounds,omitempty"` // of a takeoverStreak
+	Rounds      int                 `json:"rounds,omitempty"` // takeovers in a row between two brokers
 	// Expiry is 0 if the session has ended with its connection. The rest is then empty.
 	Expiry        uint32               `json:"expiry,omitempty"`
 	Subscriptions []*Subscription      `json:"subscriptions,omitempty"`
@@ -66,33 +66,35 @@ type sessionState struct {
 	Received      []uint16             `json:"received,omitempty"`
 	Consumed      map[string][2][]byte `json:"consumed,omitempty"` // an audit.Digest by filter
 	// Ended has, for each unsubscribed filter, the connect time of the connection that unsubscribed.
-	Ended      map[string]roaming.ConnectTime `json:"ended,omitempty"`
-	Generation roaming.ConnectTime            `json:"generation,omitempty"` // as in lineage
+	Ended map[string]roaming.ConnectTime `json:"ended,omitempty"`
+	// Generation is the connect time at which the newer half of the history began.
+	Generation roaming.ConnectTime `json:"generation,omitempty"`
 	// Asks means that the sender floods a claim with a roaming.Ending before it ends the session.
 	Asks bool `json:"asks,omitempty"`
-	// User is header.User, in Subscribers, Kept and Yield.
+	// User is the session's user. MQTT sessions send it only in Kept and Yield messages.
 	User string `json:"user,omitempty"`
 	// Forgotten is the time before which Consumed may have gaps, in ms since the epoch.
 	Forgotten int64 `json:"forgotten,omitempty"`
-	// Marked is history.marked, as an encoded audit.Digest.
+	// Marked is an encoded audit.Digest of the messages that must get the redelivered flag.
 	Marked [2][]byte `json:"marked,omitzero"`
-	// Marks means that the sender sets the redelivered flag as pull.Gap asks.
+	// Marks means that the sender sets the redelivered flag on the messages in a pull's Gap.
 	Marks bool `json:"marks,omitempty"`
-	// Gap is the session's historyGap, which the successor inherits.
+	// Gap describes the missing part of the session's history. The successor inherits the gap.
 	Gap *pullGap `json:"doubt,omitempty"`
-	// Stays means that the session has not left, because the claim has another user.
+	// Stays means that the session has not left, because the claim's user must be checked first.
 	Stays bool `json:"stays,omitempty"`
-	// Owner is the encoded access.Owner of the subscription, in Kept and Yield.
+	// Owner is the encoded access.Owner of the subscription, in Kept and Yield messages.
 	Owner string `json:"owner,omitempty"`
-	// Lost is, in Kept, the time since the subscription's absent broker could last receive a message.
+	// Lost, in a Kept message, is how long ago the absent neighbour could last receive a message.
 	Lost time.Duration `json:"lost,omitempty"`
-	// For is, in Kept of Subscribers, that absent broker. It is "" for one that has been restored.
+	// For, in a Kept message of Subscribers, is the absent neighbour. It is "" if that neighbour is
+	// back, but was restored from a backup.
 	For message.BrokerID `json:"for,omitempty"`
 	// Owners is Owner for each filter of an MQTT session.
 	Owners map[string]string `json:"owners,omitempty"`
-	// Offline is, in Yield, how much of Expiry has passed.
+	// Offline is, in a Yield message, how much of Expiry has passed.
 	Offline time.Duration `json:"offline,omitempty"`
-	Partial bool          `json:"partial,omitempty"` // as in lineage
+	Partial bool          `json:"partial,omitempty"` // the session was rebuilt from listings
 
 	from roaming.Route // zero for the state of this broker's own session
 	// backlogs has the kept messages, in a state that this broker has built from its listings.
@@ -128,24 +130,25 @@ type source struct {
 // pull is the successor's answer to a session state, once it has stored the subscriptions.
 type pull struct {
 	ConnectTime roaming.ConnectTime `json:"stamp"`
-	// To has the successor's filters. The value is zero unless it has a durable subscription.
+	// To has the successor's filters, each with the address of its durable subscription, if any.
 	To map[string]successor `json:"to"`
 	// Only asks for the messages of one source, and for progress reports with Number. All asks for all
 	// messages. With neither, it is not this broker's turn yet.
 	Only   *source `json:"only,omitempty"`
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
-	// Ended is sessionState.Ended for the filters in To, which the client has subscribed to again.
+	// Ended says when the client last unsubscribed the filters in To that it has subscribed again.
 	Ended map[string]roaming.ConnectTime `json:"ended,omitempty"`
 	// Gap, in Subscribers, says which messages get the redelivered flag.
 	Gap *pullGap `json:"doubt,omitempty"`
-	// Forgotten is sessionState.Forgotten. It matters to a session whose Gap ends with this pull.
+	// Forgotten is the time before which the successor's history may be incomplete, in ms since the
+	// epoch. It matters to a session whose gap ends with this pull.
 	Forgotten int64 `json:"forgotten,omitempty"`
 }
 
-// pullGap is a historyGap between brokers, whose clocks may differ.
+// pullGap is a historyGap as it is sent. It has durations, because the brokers' clocks may differ.
 type pullGap struct {
-	Age time.Duration `json:"age,omitempty"` // of historyGap.lost
+	Age time.Duration `json:"age,omitempty"` // the time since historyGap.lost
 	All bool          `json:"all,omitempty"`
 	// Stayed is the time from historyGap.lost to historyGap.left.
 	Stayed time.Duration `json:"stayed,omitempty"`
@@ -156,7 +159,7 @@ type pullGap struct {
 type successor struct {
 	ID  store.DestID `json:"id,omitempty"`
 	Key int64        `json:"key,omitempty"`
-	// Definition identifies its topic and selector, in Subscribers.
+	// Definition is a hash of the subscription's topic and selector, in Subscribers.
 	Definition string `json:"definition,omitempty"`
 }
 

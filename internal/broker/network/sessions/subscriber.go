@@ -24,26 +24,26 @@ import (
 type subscriber struct {
 	*session
 	durableKey network.DurableKey
-	claimedBy  uint64      // the Number of the connection that has claimed it last
-	contested  bool        // another broker may have a consumer of it too
+	claimedBy  uint64      // the Number of the connection that has claimed the session last
+	contested  bool        // another broker may have a consumer of this subscription too
 	gap        *historyGap // nil unless a part of the history is missing
 	// adoptedOwner becomes the owner of the durable subscription, if the session has no client here.
 	adoptedOwner *access.Owner
 	// restored is when this broker read the session from its store, in ms since the epoch, or 0. A
-	// settled session keeps its history only in memory. For a session that had left by then, it is
-	// about when the session left. forgotten is the latest such time of the session's earlier brokers.
+	// settled session's history is only in memory, and was lost then. If the session had already left,
+	// restored is about when it left. forgotten is the latest such time on its earlier brokers.
 	restored, forgotten int64
-	hasLostHistory      bool // it was settled when it was read, and has handed nothing over since
+	hasLostHistory      bool // a restart lost the history, and nothing was handed over since
 	// delivered has the sequences of the messages that the consumer has got and not acknowledged.
 	delivered map[unfinished]uint64
-	// withheld has the messages that XA branches of the previous run have acknowledged.
+	// withheld has the messages that XA branches have acknowledged before this broker's restart.
 	withheld map[unfinished]dest.Withheld
 }
 
 func (s *subscriber) label() string { return "durable subscription " + s.durableKey.String() }
 
-// createDurable never uses a part's name twice, because the store may still know the subscription
-// by that name; see setAside.
+// createDurable never uses a part's name twice, because a subscription that setAside has renamed
+// may still have that name in the store.
 func (s *subscriber) createDurable(sub *Subscription, isPart bool) string {
 	name := s.durableKey.Name
 	if isPart {
@@ -58,7 +58,7 @@ func (s *subscriber) createDurable(sub *Subscription, isPart bool) string {
 	}
 	s.t.dests.CreateDurableFor(s.perms, sub.topic(), store.Subscription{ClientID: s.owner,
 		Name: name, Selector: sub.Selector, NoLocal: sub.NoLocal})
-	if s.perms == nil { // the subscriber has not been here since the start
+	if s.perms == nil { // the subscriber has not connected since this broker's start
 		s.durable(name).ContinueOwner(owner)
 	}
 	return name
@@ -73,8 +73,8 @@ func (s *subscriber) setAside(sub *Subscription, d *dest.Durable) (name string) 
 
 func (s *subscriber) arrived() { s.t.rt.Soon(s.correctName) }
 
-// correctName moves the messages of an idle subscription that setAside has renamed into one whose
-// header has its name. Releases before 0.5.0 find a subscription only by its header.
+// correctName moves the messages of an idle subscription that setAside has renamed into a new one
+// whose stored header has the client's name. Releases before 0.5.0 look only at that header.
 func (s *subscriber) correctName() {
 	t, h := s.t, &s.header
 	if t.byClientID[h.ClientID] != s.session || t.claims[h.ClientID] != nil {
@@ -134,17 +134,20 @@ func (s *subscriber) judge(c *roaming.Claim, from roaming.Route, answered func()
 }
 
 func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
-	// A successor that has subscribed before this claim may have got the same messages directly.
+	// A successor that has subscribed before this claim may have received the same messages directly.
+	// Otherwise it can get them only by a handover, which SubscriberLeft records.
 	if !s.header.left() && c.State == roaming.Connecting && !s.contested {
 		for _, sub := range s.durableSubscriptions() {
-			// A part has copies of messages that the successor gets from an earlier source.
+			// Leave the parts out: they have copies of what the successor gets from an earlier source.
 			if d := s.durable(sub.Durable); d != nil {
 				d.SubscriberLeft()
 			}
 		}
 	}
 	st := s.leave(c)
-	s.WhenStored(func() { // the successor would drop the messages of a commit that a crash can undo
+	// Send the history only when it is stored, because a crash could undo a commit whose messages the
+	// successor has dropped as acknowledged.
+	s.WhenStored(func() {
 		s.sendState(st, to)
 		answered()
 	})
@@ -212,7 +215,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	merged, _ := s.takeOver(cl, resumed)
 	s.noteForgotten(merged...)
 	s.history.mergeEnded(cl.kept...)
-	if isNew || s.subscriptions[jmsFilter] == nil { // a session state may have ended the old one
+	if isNew || s.subscriptions[jmsFilter] == nil { // a session state may have ended the subscription
 		s.beginWithKept(cl.kept)
 	}
 	if replaced && len(s.subscriptions) == 0 {
@@ -228,7 +231,8 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.applyStates(cl.states...)
 }
 
-// chooseDefinition returns the definition that a claim asks for, or else the latest one.
+// chooseDefinition returns the hash of the topic and selector that the session will have: those of
+// wanted, or else those of the latest session.
 func (s *subscriber) chooseDefinition(wanted *Subscription, all []*sessionState) (chosen string) {
 	if wanted != nil {
 		return definitionOf(wanted)
@@ -247,8 +251,8 @@ func (s *subscriber) chooseDefinition(wanted *Subscription, all []*sessionState)
 	return chosen
 }
 
-// keepOnly removes the subscriptions with another definition from the session and from session
-// states, and reports whether there was one. As on one broker, their messages are deleted.
+// keepOnly removes the subscriptions with another topic or selector from the session and from
+// states, and reports whether there were any. As on a single broker, their messages are deleted.
 func (s *subscriber) keepOnly(definition string, states ...*sessionState) (removed bool) {
 	if sub := s.subscriptions[jmsFilter]; sub != nil && definitionOf(sub) != definition {
 		s.remove(sub)

@@ -15,8 +15,8 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A subscriber receives no message that is in its history. If a part of the history is on a broker
-// that cannot be reached, the messages that may be in that part get the redelivered flag.
+// A subscriber receives no message that is in its history. If some of the history is on a broker
+// that cannot be reached, the messages that it may contain get the redelivered flag.
 
 // consumerHistory is the dest.History of a session of Subscribers.
 type consumerHistory struct {
@@ -39,7 +39,7 @@ func (c consumerHistory) Consumed(e *queue.Entry) {
 	}
 }
 
-// withheld remembers a message that waits for the outcome of an XA branch of the previous run.
+// withheld remembers a message that waits for the outcome of an XA branch from before the restart.
 func (t *Subscribers) withheld(w dest.Withheld) {
 	s := t.sessionOfPart(w.Sub)
 	if s == nil {
@@ -51,8 +51,8 @@ func (t *Subscribers) withheld(w dest.Withheld) {
 	s.withheld[unfinished{jmsFilter, w.ID, w.Topic.Name}] = w
 }
 
-// withheldConsumed is Consumed for an XA branch of the previous run. The subscriber need not have
-// connected since the start, so the subscription may have no History yet.
+// withheldConsumed adds to the history a message that an XA branch from before the restart has
+// consumed. The subscriber need not have connected since, so its dest.History may not be set yet.
 func (t *Subscribers) withheldConsumed(w dest.Withheld) {
 	s := t.sessionOfPart(w.Sub)
 	if s == nil {
@@ -64,7 +64,7 @@ func (t *Subscribers) withheldConsumed(w dest.Withheld) {
 	}
 }
 
-// isWithheld reports whether an XA branch of the previous run holds another copy of a message.
+// isWithheld reports whether an XA branch from before the restart holds another copy of a message.
 func (s *subscriber) isWithheld(m *message.Message) bool {
 	w, was := s.withheld[unfinishedOf(m)]
 	return was && w.Lasts()
@@ -78,8 +78,8 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 	if !s.header.Unsettled || h == nil {
 		return false
 	}
-	// The first copy stays until it is acknowledged, so the second is not needed. One that was
-	// postponed is gone, and the redeliveryPlugin brings it back.
+	// The first copy of a message stays until it is acknowledged, so a second is not needed. But a
+	// postponed first copy has left the queue, so the copy from the redeliveryPlugin must pass.
 	first, wasDelivered := s.delivered[unfinishedOf(m)]
 	isSecond := wasDelivered && first != e.Seq && c.d.Dest.Queue.HeldEntry(first) != nil
 	if isSecond || s.isWithheld(m) || h.Has(m) {
@@ -103,11 +103,12 @@ func (s *subscriber) mayHaveForgotten(m *message.Message) bool {
 	return s.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
 }
 
-// maxMarkedRuns keeps a session state small. It is twice the largest prefetch of ActiveMQ's client.
+// maxMarkedRuns limits the messages with the redelivered flag that a session state lists, in runs
+// of consecutive messages. It is twice the largest prefetch of ActiveMQ's client.
 const maxMarkedRuns = 1 << 16
 
-// markedMessages brings history.marked up to date, and returns it. What a consumer has given
-// back is at the head of its subscription, and so in memory.
+// markedMessages updates and returns the set of messages that have the redelivered flag. Those that
+// a consumer has given back are at the head of the subscription, and so in memory.
 func (s *subscriber) markedMessages() *audit.Digest {
 	marked := &s.history.marked
 	d := s.durable(s.durableKey.Name)
@@ -127,7 +128,7 @@ func (s *subscriber) markedMessages() *audit.Digest {
 // Postponed implements dest.History.
 func (c consumerHistory) Postponed(delay time.Duration) {
 	h := &c.s.header
-	// The slack saves a write for most messages, and covers a scheduler that is behind.
+	// Adding endGap saves a write for most messages, and covers a scheduler that is behind.
 	if due := c.s.t.rt.Wall() + delay.Milliseconds(); due+endGap.Milliseconds() > h.KeepUntil {
 		h.KeepUntil = due + 2*endGap.Milliseconds()
 		c.s.save()
@@ -136,22 +137,22 @@ func (c consumerHistory) Postponed(delay time.Duration) {
 
 // historyGap says which messages the subscriber may have had on a broker whose history is missing.
 type historyGap struct {
-	// lost is the last time at which that broker can have received a message; monotonic.
+	// lost is the last time at which the unreachable broker can have received a message; monotonic.
 	lost time.Duration
-	// left is when the subscriber has left that broker at the latest. Until then it may have had what
-	// was published on that side of a partition.
+	// left is the latest time at which the subscriber can have left the unreachable broker. Until then
+	// it may have received what was published on that side of a partition.
 	left time.Duration
-	// wasFed means that an older copy of the session may have handed that broker messages which
-	// another neighbour still keeps.
+	// wasFed means that an older copy of the session may have handed the unreachable broker messages
+	// which another neighbour still keeps.
 	wasFed bool
-	// all means that the subscriber may also have received there what was pending when a session left.
+	// all means that the subscriber may have received any pending message on another broker.
 	all bool
 	// isGuess means that the only sign of another broker is a peer that has been away since the start.
 	isGuess bool
-	// connect is the latest known connect time on that broker, or 0. Only a session state that is at
-	// least as recent ends the gap.
+	// connect is the latest known connect time on the unreachable broker, or 0. Only a session state
+	// that is at least as recent ends the gap.
 	connect roaming.ConnectTime
-	// followers has the brokers whose older copies have got the gap with a pull.
+	// followers has the earlier brokers of the session that a pull has told of the gap.
 	followers map[message.BrokerID]roaming.Route
 }
 
@@ -190,7 +191,7 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	}
 	// Each neighbour of an absent broker says when it lost its link to that broker.
 	var found *historyGap
-	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
+	hasAsked := cl.conn != nil // an adoption sends no claim first, so no answer is missing
 	isTaken := latest.Taken    // the latest known session has a successor
 	latestTime := latest.ConnectTime
 	for _, st := range cl.kept {
@@ -220,7 +221,7 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 			found.wasFed = found.wasFed || inherited.wasFed
 		}
 	}
-	// The absent broker need not be a neighbour of any that can be reached.
+	// The subscriber may come from an absent broker that no reachable broker has as a neighbour.
 	hasNoTrace := latest.ConnectTime == 0 && len(cl.kept) == 0
 	// The late state of an earlier connection lacks the missing history, and must not end the gap.
 	var missed roaming.ConnectTime
@@ -228,7 +229,7 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 		missed = s.latestUnanswered(cl, latest.ConnectTime)
 	}
 	if isTaken {
-		missed = max(missed, latestTime+1) // the successor's connect time is at least that
+		missed = max(missed, latestTime+1) // a successor's connect time is later than latestTime
 	}
 	if missed != 0 || (cl.incomplete && hasNoTrace) {
 		return &historyGap{lost: now, left: now, connect: missed}
@@ -243,9 +244,9 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	return found
 }
 
-// latestUnanswered returns the subscriber's latest connect, after a given one, to a
-// neighbour for which nobody has answered. Its link may have failed unnoticed. It returns 0 if
-// there is no such connect.
+// latestUnanswered returns the subscriber's latest connect time, later than after, on a neighbour
+// for which no session state has come. That neighbour's link may have failed unnoticed. It returns
+// 0 if there is no such connect.
 func (s *subscriber) latestUnanswered(cl *claim, after roaming.ConnectTime) roaming.ConnectTime {
 	var latest roaming.ConnectTime
 	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
@@ -295,7 +296,8 @@ func (s *subscriber) beginGap(d *historyGap) {
 	s.applyGap()
 }
 
-// restoreMarks is called after a restart, so that the late messages of a gap still get their flag.
+// restoreMarks is called after a restart, so that the messages which arrive late and fall into a
+// gap of the history still get the redelivered flag.
 func (s *subscriber) restoreMarks() {
 	s.restored = s.t.rt.Wall()
 	if h := &s.header; h.left() && h.LeftAt != 0 {
@@ -312,7 +314,7 @@ func (s *subscriber) restoreMarks() {
 	s.applyStates()
 }
 
-// applyGap makes the session's durable subscriptions set the redelivered flag in its gap.
+// applyGap makes the session's durable subscriptions flag the messages in the gap as redelivered.
 func (s *subscriber) applyGap() {
 	gap := s.gap
 	if gap == nil {
@@ -363,8 +365,8 @@ func (s *subscriber) applyStates(states ...*sessionState) {
 	}
 }
 
-// forgottenForPull returns the value of pull.Forgotten. It includes this broker's own restart,
-// because the older copy may keep a message until the subscriber is back there.
+// forgottenForPull returns the time before which the history may be incomplete. This broker's own
+// restart counts too, because an earlier broker may keep a message until the subscriber returns.
 func (s *subscriber) forgottenForPull() int64 {
 	if s.hasLostHistory {
 		return max(s.forgotten, s.restored)
@@ -392,7 +394,7 @@ func (s *subscriber) pulled(p *pull) {
 	case d == nil && s.gap != nil && s.gap.connect == s.header.Follows:
 		s.clearGap()
 		// The history that has ended the gap may lack what its broker delivered before a restart. The
-		// successor relies on this session to mark such messages before it hands them over.
+		// successor relies on this session to flag such messages as redelivered before handing them over.
 		s.forgotten = max(s.forgotten, p.Forgotten)
 		s.applyStates()
 	}
@@ -410,27 +412,27 @@ func (s *subscriber) endGap(st *sessionState) {
 	for _, l := range s.t.directory.absentListings(s.header.ClientID, s.header.Login) {
 		// A neighbour whose link is still down may have sent this state through other brokers.
 		hasSentState := !st.isOwn() && st.from.Broker() == l.peer && st.ConnectTime >= l.ConnectTime
-		if !hasSentState || st.Taken { // a session that is taken lacks its successor's history
+		if !hasSentState || st.Taken { // a Taken state lacks what its successor has added to the history
 			return
 		}
 	}
 	if st.ConnectTime == d.connect {
-		// That broker may have restarted long after the subscriber had left it. The subscriber cannot
-		// have had the messages in between.
+		// The state's broker may have restarted long after the subscriber had left it. The subscriber
+		// cannot have received the messages that were sent in between.
 		left := s.header.GapBefore + s.t.network.ClockLeadMs()
 		st.Forgotten = min(st.Forgotten, left+producerLead.Milliseconds())
 	}
 	s.clearGap()
-	delete(d.followers, st.from.Broker()) // its session state is answered anyway
+	delete(d.followers, st.from.Broker()) // that broker gets a pull for its session state anyway
 	s.endFollowedGaps(d.followers)
 }
 
-// endFollowedGaps repeats the last pulls, now without a gap. The older copies would otherwise give
-// the gap back with their next session states.
+// endFollowedGaps repeats the last pulls, now without a gap. The earlier brokers would otherwise
+// give the gap back with their next session states.
 func (s *subscriber) endFollowedGaps(followers map[message.BrokerID]roaming.Route) {
 	s.t.rt.Soon(func() { // after the caller has stored the history
 		s.WhenStored(func() {
-			// While sources remain, each copy still gets a pull after the last of them.
+			// While sources remain, each earlier broker will still get a pull when the last source is done.
 			if s.arrival == nil || len(s.header.Sources) > 0 {
 				return
 			}
@@ -443,7 +445,7 @@ func (s *subscriber) endFollowedGaps(followers map[message.BrokerID]roaming.Rout
 
 func (s *subscriber) clearGap() {
 	s.gap = nil
-	s.header.GapBefore = 0 // if it is not saved, a restart only marks more
+	s.header.GapBefore = 0 // if this is not saved, a restart only flags more as redelivered
 	for _, d := range s.allDurables() {
 		d.EndGap()
 	}

@@ -41,9 +41,9 @@ func (t *Subscribers) checkUser(cl *claim) (asksAgain bool, err error) {
 	return asksAgain, nil
 }
 
-// dropForeignStates removes the session states that the claim's user may not take. That is an error
-// unless the user has the subscription too, because another user can make one with the same name
-// during an outage. s is this broker's session, or nil.
+// dropForeignStates removes the session states that the claim's user may not take. Finding one is
+// an error unless the user has the subscription too, because another user can make a subscription
+// with the same name during an outage. s is this broker's session, or nil.
 func (cl *claim) dropForeignStates(s *subscriber) error {
 	r := cl.conn.Permissions
 	hasOwn := s != nil && len(s.subscriptions) > 0
@@ -89,12 +89,12 @@ func (t *Subscribers) maySendState(m *sessionMessage, from roaming.Route) bool {
 	if t.network.Scope() == roaming.Clients { // all its links are trusted
 		return true
 	}
-	// The client has unsubscribed here. The login still says which topic it had.
+	// The client has unsubscribed here. Login, a hash of the topic and selector, identifies the topic.
 	subs := m.State.Subscriptions
 	return len(subs) == 1 && definitionOf(subs[0]) == m.Login && from.MayRead(subs[0].Topic)
 }
 
-// mayBeTakenBy is dest.Durable.MayResume for the subscription of a session state.
+// mayBeTakenBy reports whether a user may resume the subscription of a session state.
 func (st *sessionState) mayBeTakenBy(r *access.Permissions) bool {
 	if r.IsUser(st.User) || len(st.Subscriptions) == 0 {
 		return true

@@ -18,7 +18,7 @@ func (t *Subscribers) BeginEvacuation() {
 }
 
 // IsHandingOver reports whether a successor still waits for this broker's messages. With
-// awaitsClaims, so does a subscriber that is expected to fail over.
+// awaitsClaims, it also reports a subscriber that is expected to fail over, but has not yet.
 func (t *Subscribers) IsHandingOver(awaitsClaims bool) bool {
 	for s := range t.evacuated {
 		switch d := s.departure; {

@@ -25,7 +25,7 @@ type Subscribers struct{ *table }
 
 // NewSubscribers creates an empty table. devices is the same broker's table of MQTT sessions.
 func NewSubscribers(d Deps, cfg Config, devices *Devices) *Subscribers {
-	cfg.OfflineTimeout = 0 // package dest applies it to each subscription
+	cfg.OfflineTimeout = 0 // package dest applies the timeout to each subscription
 	t := &Subscribers{newTable(d, cfg, jmsRecords)}
 	t.newClient = newSubscriber
 	t.whyRemoved = "was unsubscribed or changed by its client, or has moved to another broker"
@@ -151,7 +151,7 @@ func (st *sessionState) validForSubscriber() bool {
 // adoptDurables makes sessions for the subscriptions that have none, and returns them. They are
 // stored when they are claimed.
 func (t *Subscribers) adoptDurables() (created []*session) {
-	for _, s := range t.byClientID { // the setting may have changed
+	for _, s := range t.byClientID { // the login depends on settings that may have changed
 		if sub := s.subscriptions[jmsFilter]; sub != nil {
 			s.header.Login = t.loginFor(sub)
 		}
@@ -187,7 +187,7 @@ func (t *Subscribers) Follows(c *conn.Conn, name string) bool {
 	}
 	key := network.DurableKey{ClientID: c.ClientID, Name: name}
 	isClient := c.Opened && !c.IsBridge && c.Remote.Protocol != conn.MQTT
-	// A subscription that was moving when the setting was removed must still be put together.
+	// A subscription that was moving when moves were switched off must still merge its parts.
 	return isClient && mayFollow(key) && (!isAlone || t.byClientID[sessionID(key)] != nil)
 }
 
@@ -214,7 +214,7 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 		cl.Login = t.loginFor(cl.wanted)
 	case s != nil:
 		cl.Login = s.header.Login
-	case t.network.Scope() != roaming.Clients: // the login is unknown
+	case t.network.Scope() != roaming.Clients: // the login, a hash of topic and selector, is unknown
 		return false
 	}
 	if s != nil && s.isStillClaimed(cl) {
@@ -262,7 +262,7 @@ func (t *Subscribers) open(cl *claim) error {
 	cl.kept = append(t.ownKeptStates(cl), cl.kept...)
 	foundNothing := s == nil && cl.wanted == nil && len(cl.states) == 0 && len(cl.kept) == 0
 	if c.Closed || t.rt.Stopping() || foundNothing {
-		return nil // a session that has left for this claim waits for the next
+		return nil // a session that has left for this claim waits for the next claim
 	}
 	if err := cl.dropForeignStates(s); err != nil {
 		return err
@@ -271,7 +271,7 @@ func (t *Subscribers) open(cl *claim) error {
 	if !resumed {
 		s = asSubscriber(t.create(id))
 	}
-	if s.header.User != c.Permissions.User() { // see dropForeignEnds
+	if s.header.User != c.Permissions.User() { // another user's unsubscribes do not count
 		s.history.forgetEnded(math.MaxInt64)
 	}
 	s.header.User = c.Permissions.User()
@@ -287,7 +287,7 @@ func (t *Subscribers) afterCommand(s *subscriber) {
 	if t.byClientID[s.header.ClientID] != s.session || s.conn != nil {
 		return
 	}
-	// Without History it has had no consumer, so no bridge knows of it yet.
+	// A subscription without History has had no consumer, so no bridge knows of it yet.
 	if d := s.durable(s.durableKey.Name); d != nil && d.History == nil && !d.InUse() {
 		t.advertise(d.ConsumerInfo())
 	}
@@ -311,12 +311,12 @@ func (t *Subscribers) Opened(d *dest.Durable, c *conn.Conn) {
 	if sub := s.subscriptions[jmsFilter]; sub == nil || sub.ConnectTime != s.header.ConnectTime {
 		s.subscribe(subscriptionOf(d.ConsumerInfo()))
 	}
-	if len(s.header.Sources) > 0 { // a source that cannot be reached is skipped for a consumer
+	if len(s.header.Sources) > 0 { // with a consumer, unreachable sources are now skipped
 		s.resumeArrival(nil)
 	}
 }
 
-// Closed must be called when that consumer has closed.
+// Closed must be called when the consumer of a durable subscription has closed.
 func (t *Subscribers) Closed(d *dest.Durable) {
 	s := t.sessionOf(d)
 	if s == nil || s.conn == nil {
@@ -326,7 +326,7 @@ func (t *Subscribers) Closed(d *dest.Durable) {
 	if d.IsRenamed() {
 		t.rt.Soon(s.correctName)
 	}
-	if s.contested { // the other consumer can have the session now
+	if s.contested { // the consumer on the other broker can have the session now
 		t.network.Flood(s.claim(), nil)
 	}
 }
@@ -338,11 +338,11 @@ func (t *Subscribers) sessionOf(d *dest.Durable) *subscriber {
 	return asSubscriber(t.byClientID[sessionID(d.Key)])
 }
 
-// sessionOfPart is sessionOf for a subscription that may have been set aside as a part.
+// sessionOfPart returns the session of a durable subscription that may be a part, or nil.
 func (t *Subscribers) sessionOfPart(d *dest.Durable) *subscriber {
 	key := d.Key
 	if rest, isPart := strings.CutPrefix(key.Name, partPrefix); isPart {
-		_, key.Name, _ = strings.Cut(rest, ":") // see createDurable
+		_, key.Name, _ = strings.Cut(rest, ":") // the prefix is followed by a number, ":" and the name
 	}
 	return asSubscriber(t.byClientID[sessionID(key)])
 }

@@ -39,9 +39,9 @@ type Config struct {
 	// FollowTimeout is the least time for which a session that has moved away is forwarded to its
 	// successor. Default 10 minutes.
 	FollowTimeout time.Duration
-	// LastRun means that the broker is about to be removed, so it yields its subscriptions. A session
-	// that has left then does not wait for absent brokers, because its neighbours would keep its
-	// messages for ever.
+	// LastRun means that the broker is about to be removed, so it asks neighbours to adopt its
+	// sessions. A session that has left then does not wait for absent brokers, because the neighbours
+	// would keep its messages for ever.
 	LastRun bool
 	// RejectsDurables is rejectDurableConsumers. Such a broker adopts no subscription.
 	RejectsDurables bool
@@ -68,7 +68,7 @@ type table struct {
 	whyRemoved string
 
 	claims     map[string]*claim // by client id
-	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
+	twins      map[string]int64  // until when a client id that two devices share does not move
 	byClientID map[string]*session
 	directory  directory
 	fragments  map[message.BrokerID][]byte // incomplete session messages, by sender

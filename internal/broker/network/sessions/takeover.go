@@ -8,13 +8,13 @@ import (
 	"hopwire/internal/broker/network/roaming"
 )
 
-// someTime is the least value of lineage.Merged after a merge. A native session has no connect
-// time.
+// someTime is the lowest connect time. It stands in for that of a session which was created before
+// sessions could move, and so has none.
 const someTime roaming.ConnectTime = 1
 
-// takeOver makes a session that has just got its connection the successor of all others. resumed
-// says whether it existed before. It returns the states that it has merged, oldest first, and the
-// last, which it has inherited. last is nil if the client was on this broker last.
+// takeOver makes a session that has just got its connection the successor of all other copies.
+// resumed says whether it existed before. merged has the session states that it has merged, oldest
+// first. last is the latest of them, or nil if the client was on this broker last.
 func (s *session) takeOver(x *claim, resumed bool) (merged []*sessionState, last *sessionState) {
 	h := &s.header
 	before := h.lineage
@@ -52,8 +52,8 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*sessionState, last
 	slices.SortStableFunc(states, compareStates)
 	latest := states[len(states)-1]
 	if latest == own && !before.left() {
-		// The client was here last. The others are older copies, whose messages have no place in the
-		// order any more.
+		// The client was here last. The other states are from older copies of the session, whose messages
+		// have no place in the order any more.
 		merged = states[:len(states)-1]
 		for _, st := range merged {
 			s.merge(st)
@@ -68,8 +68,8 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*sessionState, last
 	return states, latest
 }
 
-// compareStates orders session states by age. A stand-in comes before the session that it stands
-// for.
+// compareStates orders session states by connect time. In a tie, a state that was rebuilt from
+// listings comes first.
 func compareStates(a, b *sessionState) int {
 	switch {
 	case a.ConnectTime != b.ConnectTime || a.Partial == b.Partial:
@@ -121,7 +121,8 @@ func (s *session) inherit(states []*sessionState, own *sessionState, before *lin
 		}
 	}
 	live := s.t.liveSource()
-	if i := slices.Index(sources, live); i >= 0 { // it has everything that the later ones have
+	// This broker's live source has every message that the sources after it have.
+	if i := slices.Index(sources, live); i >= 0 {
 		sources = sources[:i]
 	}
 	sources = sources[:min(len(sources), maxSources)]
@@ -159,7 +160,8 @@ func (s *session) replaceSubscriptions(st *sessionState, outdated bool) {
 	}
 }
 
-// adopt adds another broker's subscription. One that exists keeps the place of its messages.
+// adopt adds a subscription from another broker. If the filter already keeps messages here, its
+// durable subscription or queue stays.
 func (s *session) adopt(received *Subscription) *Subscription {
 	sub := received.portable()
 	old := s.subscriptions[received.Filter]
@@ -182,8 +184,7 @@ func (s *session) adopt(received *Subscription) *Subscription {
 // missing returns the subscriptions of a session state that the session lacks and has not ended
 // itself.
 func (s *session) missing(st *sessionState) []*Subscription {
-	// This session has merged that one, so the client has unsubscribed any filter that is missing
-	// here.
+	// If this session has merged st's before, the client has unsubscribed any filter missing here.
 	inherited := st.Taken && st.ConnectTime <= s.header.Merged
 	return slices.DeleteFunc(slices.Clone(st.Subscriptions), func(sub *Subscription) bool {
 		return inherited || s.subscriptions[sub.Filter] != nil
@@ -200,7 +201,7 @@ func (s *session) merge(st *sessionState) (added []*Subscription) {
 	s.header.Born = max(s.header.Born, st.Born)
 	s.history.merge(st.Consumed)
 	s.header.Generation = max(s.header.Generation, st.Generation)
-	if !st.Asks { // an older release ends its session without a word
+	if !st.Asks { // an older release ends its copy of the session without a last claim
 		s.continueFrom(st.topics())
 	}
 	return added
@@ -210,7 +211,7 @@ func (s *session) merge(st *sessionState) (added []*Subscription) {
 func (s *session) onLateState(st *sessionState) {
 	switch h := &s.header; {
 	case st.Expiry == 0 || st.ConnectTime >= h.ConnectTime || !s.accepts(st):
-	case st.ConnectTime < h.Born: // the claim tells its broker that a clean start has ended it
+	case st.ConnectTime < h.Born: // a clean start has ended that session; tell its broker
 		s.t.network.Answer(st.from, s.claim())
 	default:
 		s.client.acceptLate(st)
@@ -233,9 +234,9 @@ func (s *session) mergeLate(st *sessionState) (added []*Subscription, isMerged b
 	return added, isMerged
 }
 
-// dropPresumed removes the filters with Subscription.Presumed from the session and from states, if
-// a complete copy of the session lacks them and is as recent as their listing. The client had
-// unsubscribed them.
+// dropPresumed removes, from the session and from states, the filters that are known only from a
+// listing, if a complete copy of the session lacks them and is as recent as that listing. The
+// client had unsubscribed them.
 func (s *session) dropPresumed(states ...*sessionState) {
 	if len(states) == 0 {
 		return
@@ -243,7 +244,7 @@ func (s *session) dropPresumed(states ...*sessionState) {
 	own := &sessionState{ConnectTime: s.header.ConnectTime, Partial: s.header.Partial,
 		Subscriptions: s.Subscriptions()}
 	filters := map[*sessionState]map[string]bool{}
-	confirmed := map[string]roaming.ConnectTime{} // by filter: the latest copy not presuming it
+	confirmed := map[string]roaming.ConnectTime{} // the latest session that surely had each filter
 	for _, st := range append([]*sessionState{own}, states...) {
 		filters[st] = map[string]bool{}
 		for _, sub := range st.Subscriptions {

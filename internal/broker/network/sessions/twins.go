@@ -20,19 +20,20 @@ import (
 // both devices. Each subscription lists the brokers on which it was made, which tells them apart.
 
 const (
-	// Twins are suspected when two brokers take a client id from each other's open connection
-	// suspectRounds times in a row, each within roundTime. Older releases take a streak of 6 for
-	// proof. They never see one, because a probe ends the streak.
+	// Two devices are suspected to share a client id when two brokers take it from each other's open
+	// connection suspectRounds times in a row, each within roundTime. Older releases take 6 times for
+	// proof. They never see that many, because a probe ends the count.
 	suspectRounds = 5
 	roundTime     = time.Minute
-	// Twins are also suspected when a packet arrives this long after a newer connection has opened.
+	// Two devices with one id are also suspected if the old connection sends a packet this long after
+	// a newer connection has opened.
 	twinMargin = 5 * time.Second
-	// apartTime is how long the sessions of twins stay where they are.
+	// apartTime is how long the sessions of two devices that share a client id stay where they are.
 	apartTime = 24 * time.Hour
 	maxTwins  = 100_000
 	maxSites  = 8
-	// subscribeTime is how long a device is given to subscribe to all of its filters again, so that
-	// none of them loses its backlog by being taken for the twin's.
+	// subscribeTime is how long a device is given to subscribe to all of its filters again. After
+	// that, filters that only the other device with its client id has subscribed to are removed.
 	subscribeTime = 5 * time.Second
 )
 
@@ -56,10 +57,10 @@ type probe struct {
 	id      uint16
 	rival   message.BrokerID
 	timer   loop.Timer // nil once the probe has ended
-	waiting []func()   // the claims that have raised the suspicion
+	waiting []func()   // handle the claims that have caused the probe, when it ends
 }
 
-// suspectsTwin reports whether a claim may be that of another device.
+// suspectsTwin reports whether a claim may be that of another device with the same client id.
 func (s *Device) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 	probed := s.probe != nil && s.probe.timer == nil
 	switch {
@@ -72,7 +73,8 @@ func (s *Device) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 	return c.State == roaming.Connecting && s.nextRound(from) >= suspectRounds
 }
 
-// nextRound returns the number that a takeover by another broker would have in a streak, or 0.
+// nextRound returns how many takeovers in a row there would be between this broker and the broker
+// of by, if that broker took the session now. It returns 0 if the takeover would not count.
 func (s *Device) nextRound(by roaming.Route) int {
 	switch {
 	case s.conn == nil || s.probe != nil || s.t.rt.Mono()-s.since > roundTime:
@@ -185,7 +187,8 @@ func (s *Device) noteSite(sub *Subscription) {
 	}
 }
 
-// twinsFilters returns the subscriptions that have been made only on the broker of the twin.
+// twinsFilters returns the subscriptions that were made only on the broker of the other device with
+// this client id.
 func (s *Device) twinsFilters() []*Subscription {
 	if s.twin == "" || !s.t.isApart(s.header.ClientID) {
 		return nil
@@ -202,7 +205,7 @@ func (s *Device) hasSubscribedHere() bool {
 	})
 }
 
-// partFromTwin ends the subscriptions that the twin has made.
+// partFromTwin ends the subscriptions that the other device with this client id has made.
 //
 // If the client has made no subscription on this broker, it may have made those itself before it
 // moved here, so they stay. The client is disconnected instead, and its next CONNACK asks it to

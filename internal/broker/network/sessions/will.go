@@ -35,8 +35,8 @@ type WillSender = func(m *message.Message, settled func())
 type pendingWill struct {
 	*Will
 	send  WillSender
-	as    *message.Principal // of its connection, while that is open
-	key   string             // of its record; "" if it has none
+	as    *message.Principal // the user of its connection, while that is open
+	key   string             // the key of its record; "" if it is not stored
 	timer loop.Timer
 	bytes int64 // the amount added to wills.delayedBytes
 }
@@ -94,7 +94,7 @@ func (s *Device) takeWill() *pendingWill {
 
 func (s *Device) publishWill() {
 	t, w := s.devices, s.takeWill()
-	if w == nil || t.rt.Stopping() { // the next run finds its record
+	if w == nil || t.rt.Stopping() { // after a stop, the next run finds the will's record
 		return
 	}
 	m := t.dateWill(w.Message)
@@ -104,7 +104,7 @@ func (s *Device) publishWill() {
 	w.send(m, func() { t.deleteWill(w.key) })
 }
 
-// dateWill returns a will's message as it is published now. The store may be reading the original.
+// dateWill returns a copy of a will's message, dated now. The store may be reading the original.
 func (t *Devices) dateWill(will *message.Message) *message.Message {
 	m := will.Clone()
 	if m.Expiration != 0 {
@@ -114,10 +114,11 @@ func (t *Devices) dateWill(will *message.Message) *message.Message {
 	return m
 }
 
-// markWill prepares a will for a network. silence is the time since the client was last heard.
+// markWill adds to a will the identity of its connection, so that other brokers can tell whether
+// the will is stale. silence is the time since the client's last packet.
 func markWill(m *message.Message, of roaming.Claim, silence time.Duration) {
 	roaming.Mark(m, of, true)
-	if recovery.Marked(m) { // so that it loses against what a successor has retained since
+	if recovery.Marked(m) { // backdate a retained will, so that a successor's later message wins
 		m.Arrival = -silence.Microseconds()
 	}
 }

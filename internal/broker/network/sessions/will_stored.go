@@ -24,7 +24,7 @@ import (
 // a restart is never reported offline, and subscribers have the time to return for the other wills.
 
 // willPrefix and a random number are the key of a will's record, which also has its message. Each
-// connection has its own, because flow control can hold a will until its client has another.
+// connection has its own record, because flow control can hold a will until the next connect.
 const willPrefix = "will/"
 
 const (
@@ -189,7 +189,7 @@ func (w *restoredWill) claim() roaming.Claim {
 // settleRestoredWills ends the restored wills of a client id that connects. next may be nil.
 func (t *Devices) settleRestoredWills(clientID, login string, next *Will) {
 	for _, w := range slices.Clone(t.wills.restored[clientID]) {
-		// As in roaming.Network.IsStaleWill, a will for another topic may mean another device.
+		// A will for another topic may mean that this is another device with the same client id.
 		sameTopic := next == nil || next.Message.Destination == w.message.Destination
 		returned := w.Login == login && sameTopic
 		t.endRestored(w, !returned)
