@@ -28,10 +28,10 @@ func stagedKey(commit int64, topic message.Destination) string {
 func (t *Table) StoreStaged(commit int64, x dest.Target) {
 	_, m, err := recovery.Unmark(x.Message)
 	if err != nil {
-		return // the topic reports this when it gets the message
+		return // the topic reports the error when it gets the message
 	}
 	v := version{x.Message.Arrival, t.Runtime.ID}
-	if !t.linked { // RetainedTime has not dated it
+	if !t.linked { // without a network, the message was given no version time when it was sent
 		v.time = t.nextTime(x.Dest.Name, 0)
 	}
 	h := newHeader(v, t.Runtime.Wall(), liveCopiesOf(x.Dest))
@@ -62,7 +62,7 @@ func (t *Table) restoreStaged(rec store.Record) {
 	// The staged message does replace a version that arrived during the commit, as before the crash.
 	h.time = max(h.time, e.time+1)
 	e.header = h
-	e.since = -sweepPeriod // too old for anything of it to be on its way
+	e.since = -sweepPeriod // so old that no live copy is expected any more
 	t.setMessage(e, m)
 	t.store(e)
 	if m != nil {

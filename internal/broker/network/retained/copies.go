@@ -14,8 +14,8 @@ import (
 
 // fetch is a request for an evicted message. It lasts until the message or a newer version arrives.
 type fetch struct {
-	asked   []*link // have been sent a needFrame
-	waiting []*link // have sent one
+	asked   []*link // the links over which this broker has requested the message
+	waiting []*link // the links whose peers have requested it from this broker
 }
 
 func (e *entry) isCopy() bool      { return len(e.path) > 0 }
@@ -96,8 +96,8 @@ func (t *Table) fetchFor(e *entry, peer *link) {
 	t.askSources(e)
 }
 
-// askSources asks the peer that an evicted message came from. If that peer is away, or needs the
-// message itself, it asks all that may have a copy.
+// askSources requests an evicted message from the peer that it came from. If that peer is away, or
+// needs the message itself, askSources asks all peers that may have it.
 func (t *Table) askSources(e *entry) {
 	f := e.fetch
 	cameFrom := func(l *link) bool { return l.Receives && l.Peer == e.source() }
@@ -137,11 +137,12 @@ func (t *Table) pruneFetches() {
 	})
 }
 
-// refill stores an evicted message that has been fetched, and passes it to those who wait for it.
+// refill stores an evicted message that has been fetched, and passes it to the subscribers and
+// peers that wait for it.
 func (t *Table) refill(e *entry, a *arrival) {
-	evictedAt := e.evictedAt // setMessage resets this and the fetch
+	evictedAt := e.evictedAt // setMessage resets evictedAt and fetch
 	f := e.fetch
-	// Two brokers must not be each other's source.
+	// Do not take a path through this broker, or two brokers would fetch the message from each other.
 	if !message.Visited(a.path, t.Runtime.ID) {
 		e.path = a.path
 	}
@@ -155,5 +156,5 @@ func (t *Table) refill(e *entry, a *arrival) {
 			l.queueMessage(e)
 		}
 	}
-	d.SetRetained(e.message) // may evict it again
+	d.SetRetained(e.message) // this may evict the message again
 }

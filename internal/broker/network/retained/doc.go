@@ -11,7 +11,7 @@
 //	tombstone   an entry whose message was cleared
 //	copy        a retained message that was published to another broker
 //	live copy   the same publication as an ordinary message, for the current subscribers
-//	hub, spoke  a broker that has had several peers; one whose only peer is a hub
+//	hub, spoke  a broker that has had several peers; a broker whose only peer is a hub
 //	interest    a filter of a spoke's subscribers; the hub knows it as a want
 //
 // # Versions
@@ -29,17 +29,18 @@
 // (role.go).
 //
 // A spoke asks its hub for what its subscribers may read of their filters (interest.go), and caches
-// the answers and later changes in memory. What it stores, it announces. The hub remembers which
-// spokes store an entry, and sends them the new version, without the message, when the entry is
-// replaced.
+// the answers and later changes in memory. The spoke announces the versions of the entries in its
+// own store. The hub remembers which spokes store an entry, and sends them the new version, without
+// the message, when the entry is replaced.
 //
 // A broker's own message is never evicted while it has a copy of another's. An evicted copy keeps
 // its version, and is fetched again on demand (copies.go). So an entry has a message, is evicted,
 // or is a tombstone, and only a tombstone tells a peer that there is no message.
 //
-// A new link starts from nothing: the spoke asks again, and a hub gets the version of each entry
-// and requests the messages that it lacks (exchange.go). The commands form a stream with a window
-// (stream.go). An entry that changes while it waits for the window is sent once.
+// A new link starts from nothing: the spoke asks again, and a hub gets the version of each entry,
+// in a scan of the table, and requests the messages that it lacks (exchange.go). The commands form
+// a stream of frames with a window (stream.go). An entry that changes while it waits for the window
+// is sent once.
 //
 // These are the states of an entry. A higher version replaces any of them with a message or a
 // tombstone.

@@ -12,15 +12,15 @@ import (
 	"hopwire/internal/store/record"
 )
 
-// cause is why an entry is sent. The receiver concludes from it whether a live copy will follow.
-// Of two causes, the higher applies.
+// cause is why an entry is sent. The receiver concludes from it whether a live copy will follow. If
+// an entry is queued for two causes, the higher value applies.
 type cause byte
 
 const (
-	versionOnly cause = iota // the peer only needs the version; never sent
-	changed                  // it has just been published
-	missed                   // a link was missing then
-	asked                    // it answers a want
+	versionOnly cause = iota // the peer only needs the version; encoded as missed
+	changed                  // the entry has just been published
+	missed                   // the entry was published earlier, and the peer may have missed it
+	asked                    // the entry matches a filter that the peer has asked for
 )
 
 // demandDelay is how long the subscribers behind a new link or subscription may be unknown to the
@@ -33,10 +33,10 @@ const minSkewMs = 1000
 // share passes a changed entry on to the peers that want it, or that store an older version.
 func (t *Table) share(e *entry, why cause) { t.shareExcept(e, why, nil) }
 
-// relay is share for an entry that has come over a link.
+// relay passes an entry that has come over l on to the other peers that need it.
 func (l *link) relay(e *entry, why cause) {
 	t := l.t
-	if why != changed { // the other peers have not asked for it, and may not have been sent it
+	if why != changed { // no new publication, so the other peers may not get it from the sender
 		t.share(e, missed)
 		return
 	}
@@ -93,7 +93,7 @@ func (t *Table) shareExcept(e *entry, why cause, leftOut []message.BrokerID) {
 // whenSafe calls f when a crash of this broker can no longer lose an entry. A spoke must not hear
 // of the entry sooner, because it drops its older message, and would not give the new one back.
 func (t *Table) whenSafe(e *entry, f func()) {
-	if e.isCopy() { // the broker that it came from has it too
+	if e.isCopy() { // the broker that the copy came from has it too
 		f()
 	} else {
 		t.Journal.WhenDurable(f)
@@ -118,7 +118,7 @@ func (l *link) queue(e *entry, why cause) {
 	l.wake()
 }
 
-// queueMessage queues an entry with its message, in answer to a needFrame.
+// queueMessage queues an entry with its message, which the peer has requested.
 func (l *link) queueMessage(e *entry) {
 	l.queue(e, missed)
 	if c, queued := l.queued[e]; queued {
@@ -142,7 +142,7 @@ func (l *link) encodeNext() (more bool) {
 		return more
 	}
 	switch s := l.scans[0]; {
-	case s.versionsOnly && !l.announces(): // the peer has become a spoke; this scan is the last
+	case s.versionsOnly && !l.announces(): // the peer has become a spoke; no scan follows this one
 		l.scans = nil
 	case !s.begun:
 		s.begun = true
@@ -157,7 +157,7 @@ func (l *link) encodeNext() (more bool) {
 		}
 	case s.versionsOnly:
 		l.scans = nil
-	default: // the answer to a want is complete
+	default: // all entries of the requested filter have been sent
 		l.scans[0] = nil
 		l.scans = l.scans[1:]
 		l.wantBytes -= wantBytes + len(s.filter.Name)
@@ -215,7 +215,7 @@ type arrival struct {
 	topic         message.Destination
 	why           cause
 	isVersionOnly bool
-	message       *message.Message // as in an entryFrame
+	message       *message.Message // nil or empty for a tombstone; nil if isVersionOnly
 }
 
 func (a *arrival) hasMessage() bool { return a.message != nil && len(a.message.Content) > 0 }
@@ -255,8 +255,8 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	e := t.entries[a.topic.Name]
 	order := 1 // any version is higher than none
 	if e != nil {
-		// This broker's version is from a clock that is ahead. It must not win against a later
-		// publication.
+		// If the arrival has a lower version but was published later, and this broker's version is from a
+		// clock that is ahead, let the arrival win.
 		lowerButLater := a.time < e.time && a.wall >= e.wall+minSkewMs
 		if lowerButLater && e.time > t.now()+minSkewMs*microsPerMs {
 			a.time = e.time + 1
@@ -302,12 +302,13 @@ func (l *link) receiveOlder(e *entry, a *arrival) {
 	if !a.isTombstone() && !e.cached {
 		l.t.noteOutdated(e, l.Peer)
 	}
-	if !l.peerIsHub { // a hub gets the newer version as a change, or from the scan
+	if !l.peerIsHub { // a hub gets the newer version anyway, as a change or when its link opens
 		l.t.whenSafe(e, func() { l.queue(e, versionOnly) })
 	}
 }
 
-// receiveKnown handles the version that this broker has, which may have come by a better path.
+// receiveKnown handles a version that this broker has already, but which may have come by a path
+// that lets it travel further.
 func (l *link) receiveKnown(e *entry, a *arrival) {
 	if e.widen(a.header) {
 		l.t.store(e)
@@ -318,7 +319,7 @@ func (l *link) receiveKnown(e *entry, a *arrival) {
 
 // receiveEvicted handles the version of an evicted copy.
 func (l *link) receiveEvicted(e *entry, a *arrival) {
-	if a.isTombstone() && l.Peer == e.source() { // it has expired, or its own broker has dropped it
+	if a.isTombstone() && l.Peer == e.source() { // the message expired or was dropped at its source
 		l.t.setMessage(e, nil)
 		l.t.store(e)
 		l.t.share(e, missed)
@@ -363,7 +364,7 @@ func (l *link) adopt(a *arrival) {
 	}
 	m.Destination = a.topic
 	m.BrokerPath = a.path
-	m.Arrival = 0 // it is no live copy
+	m.Arrival = 0 // only a live copy has a version time here
 	m.SetExtra(message.Extra{TargetConsumer: m.Extras().TargetConsumer, Blob: m.Extras().Blob})
 	if m.Expired(t.Runtime.Wall()) {
 		a.message = nil
@@ -381,7 +382,7 @@ func (t *Table) learn(from *link, a *arrival) *entry {
 		d = t.Dests.Get(a.topic)
 		retained = a.message
 	}
-	e.cached = false // so that replace sees which links could carry it
+	e.cached = false // so that replace sees which links could carry the entry
 	t.replace(e, a.header, retained)
 	e.cached = !t.storesAll()
 	if retained == nil && a.message != nil {
@@ -397,7 +398,7 @@ func (t *Table) learn(from *link, a *arrival) *entry {
 	topicChanges := had || retained != nil
 	if d != nil && topicChanges {
 		t.catchUp(d, e, a.why)
-		d.SetRetained(retained) // last, because it may evict the message
+		d.SetRetained(retained) // last, because SetRetained may evict the message
 	}
 	return e
 }

@@ -11,12 +11,12 @@ import (
 // copy. It lasts as long as those subscribers, because a live copy can be late by any time.
 type given struct {
 	t      *Table
-	opened []opening       // ascending
+	opened []opening       // by ascending consumer number
 	gifts  map[uint64]gift // by Consumer.Number
 }
 
-// opening is a version that all consumers in a range of Consumer.Number received when they
-// subscribed. A thousand subscribers of a topic thus cost as much memory as one.
+// opening is a version that all consumers with numbers in [from, to] received when they subscribed.
+// A thousand subscribers of a topic thus cost as much memory as one.
 type opening struct {
 	time     int64
 	from, to uint64
@@ -24,11 +24,11 @@ type opening struct {
 
 // gift has the times of the versions that a subscriber has been given after it subscribed.
 type gift struct {
-	first int64   // came with the subscription, so it and all older ones were published before
-	later []int64 // ascending
+	first int64   // the version that answered the subscribe; no live copy up to it is delivered
+	later []int64 // the versions given after that, ascending
 	// lastIsFinal means that the last version in later has no live copy on its way.
 	lastIsFinal bool
-	// keepsOlder means that the subscriber must still get the live copies that are older than later.
+	// keepsOlder means that the subscriber must still get live copies older than a version in later.
 	keepsOlder bool
 }
 
@@ -56,10 +56,10 @@ func (g *given) noteGift(s *subscriber, o owed, first bool) {
 	switch {
 	case first:
 		x.first = e.time
-	case !x.keepsOlder: // it skips all that the latest has overtaken
+	case !x.keepsOlder: // all older live copies are skipped anyway, so record only this version
 		x.later = append(x.later[:0], e.time)
 	default:
-		if x.lastIsFinal { // no live copy of it has to be recognized
+		if x.lastIsFinal { // the previous version has no live copy to recognize, so forget it
 			x.later = x.later[:len(x.later)-1]
 		}
 		x.later = append(x.later, e.time)
@@ -85,7 +85,7 @@ func (g *given) openingOf(number uint64) (i int, found bool) {
 
 // repeats implements dest.Destination.Repeats.
 func (g *given) repeats(c dest.Consumer, m *message.Message) bool {
-	if m.Arrival == 0 { // it is no live copy
+	if m.Arrival == 0 { // m is not the live copy of a retained message
 		return false
 	}
 	s := g.t.subscribers[c.Number()]
@@ -101,7 +101,7 @@ func (g *given) repeats(c dest.Consumer, m *message.Message) bool {
 		return true
 	}
 	overtaken := i < len(x.later)
-	if overtaken && x.keepsOlder { // so the newer ones have to follow again
+	if overtaken && x.keepsOlder { // deliver it, and let the newer versions' live copies follow it
 		g.gifts[c.Number()] = gift{first: x.first, later: x.later[:i], keepsOlder: true}
 		return false
 	}
@@ -118,12 +118,12 @@ func (t *Table) sweepGiven(e *entry) {
 		t.forgetGiven(e)
 		return
 	}
-	for number := range g.gifts { // the order has no effect
+	for number := range g.gifts { // the order of iteration has no effect
 		if t.subscribers[number] == nil {
 			delete(g.gifts, number)
 		}
 	}
-	if len(g.opened) < 2 { // one opening is not worth a pass over the consumers
+	if len(g.opened) < 2 { // a single element is not worth a pass over the consumers
 		return
 	}
 	used := map[opening]bool{}

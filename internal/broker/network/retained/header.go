@@ -42,7 +42,7 @@ type header struct {
 	live liveCopies
 	path []message.BrokerID // the brokers before this one, beginning with the origin
 	// As for live copies, a path consists either of links without a TTL or of links with one. routes
-	// says whether the entry may cross further links without a TTL, and reach how many with one.
+	// says whether the entry may cross further links without a TTL, and reach how many with a TTL.
 	routes bool
 	reach  int
 }
@@ -63,15 +63,15 @@ func (h header) over(t *network.LinkTerms, topic message.Destination,
 		return next, h.routes && hops < maxHops
 	}
 	next.reach = h.reach - 1
-	if t.ConsumerTTL >= 0 && !t.Static.Matches(topic) { // no subscriber is known from further away
+	if t.ConsumerTTL >= 0 && !t.Static.Matches(topic) { // consumerTTL limits the hops too
 		next.reach = min(next.reach, max(0, int(t.ConsumerTTL)-1))
 	}
 	withinTTL := t.MessageTTL < 0 || hops < int(t.MessageTTL)
 	return next, h.reach > 0 && hops < maxHops && withinTTL
 }
 
-// widen takes over the path of o, which has the same version, if the entry can go further by that
-// path. It reports whether it has changed anything.
+// widen takes over the path of o, a header of the same version, if the entry can travel further by
+// that path. It reports whether it has changed anything.
 func (h *header) widen(o header) (wider bool) {
 	if o.routes && !h.routes {
 		h.routes = true
@@ -151,13 +151,13 @@ func cutText(b []byte) (s string, rest []byte, ok bool) {
 }
 
 const (
-	maxTime     = 1 << 60 // of a header
+	maxTime     = 1 << 60 // the highest time that a header may have
 	microsPerMs = 1000
 )
 
 func (t *Table) now() int64 {
 	if t.linked && len(t.entries) > 0 {
-		t.Channels.Clock.EnsureStored() // so that the next run stores its tombstones too
+		t.Channels.Clock.EnsureStored() // so that the next run also stores its tombstones
 	}
 	return t.Channels.Clock.Micros()
 }

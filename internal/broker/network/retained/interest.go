@@ -16,9 +16,9 @@ type interest struct {
 	filter      message.Destination
 	number      uint64
 	subscribers int
-	onQueues    []*subscriber // those whose consumer reads a queue of a virtual topic
-	used        bool          // since the last sweep
-	unanswered  int           // links
+	onQueues    []*subscriber // the subscribers whose consumer reads a queue of a virtual topic
+	used        bool          // it has had a subscriber since the last sweep
+	unanswered  int           // the number of links whose answer is outstanding
 	waits       []*wait
 }
 
@@ -47,7 +47,7 @@ func readableParts(filter message.Destination,
 	return parts
 }
 
-// interest returns the interest in a filter. A spoke asks its peer for a new one.
+// interest returns the interest in a filter. If that is new, a spoke asks its peer for the filter.
 func (t *Table) interest(filter message.Destination) *interest {
 	i := t.interests[filter.Name]
 	if i == nil {
@@ -91,7 +91,7 @@ func (t *Table) sweepInterests() bool {
 
 // wait is a call of Await that has not ended.
 type wait struct {
-	left    int // interests
+	left    int // the number of interests that are not answered yet
 	onLinks []*channels.Wait
 	done    func()
 }

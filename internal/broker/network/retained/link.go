@@ -15,20 +15,20 @@ import (
 type frameKind byte
 
 const (
-	// hubFrame or spokeFrame begins a stream, and is sent again when the role changes. It ends all
-	// earlier wants of its sender.
+	// hubFrame or spokeFrame begins a stream, and is sent again when the sender's role changes. It
+	// withdraws all filters that its sender has asked for.
 	hubFrame   frameKind = 'H'
 	spokeFrame frameKind = 'S'
-	// pairFrame precedes the hubFrame of a broker whose role is paired. Older releases ignore it, and
-	// send such a broker everything.
+	// pairFrame precedes the hubFrame of a broker that acts as a hub only because it and its peer have
+	// no other peers. Older releases ignore the frame, and send such a broker everything.
 	pairFrame frameKind = 'P'
 	// wantFrame asks for the entries that match a filter, and for their changes until unwantFrame.
 	// doneFrame follows the matching entries.
 	wantFrame   frameKind = 'W'
 	unwantFrame frameKind = 'U'
 	doneFrame   frameKind = 'D'
-	// entryFrame has an entry, and versionFrame only its version; see encodeEntry. needFrame asks for
-	// the message of such a version.
+	// entryFrame has an entry with its message, and versionFrame only the entry's header. needFrame
+	// asks for the message of such a version.
 	entryFrame   frameKind = 'E'
 	versionFrame frameKind = 'N'
 	needFrame    frameKind = 'G'
@@ -49,14 +49,14 @@ type link struct {
 	opened time.Duration // monotonic
 
 	peerKnown  bool
-	peerIsHub  bool                 // it stores all retained messages
+	peerIsHub  bool                 // the peer stores all retained messages
 	pairNext   bool                 // a pairFrame has arrived, and its hubFrame has not
-	unanswered map[string]*interest // by filter
-	wants      map[string]*want     // the peer's, by filter
+	unanswered map[string]*interest // asked of the peer, and not answered yet; by filter
+	wants      map[string]*want     // what the peer has asked for, by filter
 	wantBytes  int
 
 	changes []*entry
-	queued  map[*entry]change // those in changes
+	queued  map[*entry]change // why each entry in changes is sent
 	scans   []*scan
 
 	// inStep means that the brokers have compared their entries. That comparison has no last frame, so
@@ -111,13 +111,13 @@ func (t *Table) linkClosed(c *channels.Link) {
 	lists.Remove(&t.hubLinks, l)
 	l.dropWants()
 	l.dropQuestions()
-	*l = link{Link: c, t: t} // entries may still list it as a holder
+	*l = link{Link: c, t: t} // free the state, as entries may still point to the link
 	t.repeatFetches()
 }
 
 // introduce sends this broker's role and, as a spoke, its interests.
 func (l *link) introduce() {
-	defer l.flush() // ahead of the advisories; see Table.interest
+	defer l.flush() // ahead of the advisories, so that answers precede live messages
 	l.dropQuestions()
 	if l.t.role == paired {
 		l.sendFrame(pairFrame, "")
@@ -239,7 +239,8 @@ func (l *link) announceAll() {
 
 func (l *link) addWant(filter message.Destination) (valid bool) {
 	size := wantBytes + len(filter.Name)
-	if !isFilter(filter) || l.wantBytes+2*size > l.limit(maxWantBytes) { // the want and its scan
+	// Both the want and its scan need room.
+	if !isFilter(filter) || l.wantBytes+2*size > l.limit(maxWantBytes) {
 		return false
 	}
 	if l.wants[filter.Name] == nil {
@@ -266,7 +267,7 @@ func (l *link) dropWant(w *want) {
 }
 
 func (l *link) dropWants() {
-	for _, w := range l.wants { // the order has no effect
+	for _, w := range l.wants { // the order of iteration has no effect
 		l.dropWant(w)
 	}
 }

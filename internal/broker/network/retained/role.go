@@ -10,8 +10,8 @@ import (
 type role uint8
 
 const (
-	spoke  role = iota // those of its subscribers; its only peer is a hub, or has not spoken yet
-	paired             // all, because its only peer has no other either
+	spoke  role = iota // only those of its subscribers; its peer is a hub, or of unknown role
+	paired             // all, because it and its only peer have no other peers
 	hub                // all, because it has or had several peers
 )
 

@@ -17,15 +17,15 @@ import (
 //
 //	NETWORK-TIME WALL-TIME ACKNOWLEDGED-BYTES BASE64
 //
-// with the first in µs and the second in ms. The chunk may be empty.
+// with the network time in µs and the wall time in ms. The chunk may be empty.
 const commandKind = "retained"
 
 const (
 	chunkBytes = 6 << 10
-	// These limit the unacknowledged bytes of a link. The links of a large hub share its memory.
+	// These windows limit a link's unacknowledged bytes. A hub with many links uses the smaller one.
 	windowBytes    = 256 << 10
 	hubWindowBytes = 48 << 10
-	ackBytes       = 16 << 10 // the receiver acknowledges no less than this
+	ackBytes       = 16 << 10 // the receiver acknowledges once this many bytes have arrived
 	maxFrameBytes  = 128 << 20
 	// untrustedBytes replaces maxFrameBytes and maxWantBytes for a peer that may be any client.
 	untrustedBytes = 4 << 20
@@ -33,19 +33,19 @@ const (
 	brokenBytes = 1<<31 - binary.MaxVarintLen64 - 1
 )
 
-// manyLinks is the number of links above which they have hubWindowBytes.
+// manyLinks is the number of links above which each link's window is only hubWindowBytes.
 const manyLinks = 32
 
-// stream is the state of both directions.
+// stream is the state of the frames that a link sends and receives.
 type stream struct {
 	out      []byte // frames that have not been sent completely
 	inFlight int
 	flushing bool
 
-	in       []byte // the beginning of a frame
-	skip     int    // the rest of a frame that is too large
-	received int    // not acknowledged yet
-	acks     int    // to be sent with the next chunk
+	in       []byte // the received beginning of an incomplete frame
+	skip     int    // the bytes still to discard of a frame that is too large
+	received int    // bytes received, and not acknowledged yet
+	acks     int    // bytes to acknowledge with the next chunk
 	broken   bool   // the frames cannot be told apart any more
 	// peerAheadMs is how far the peer's wall clock is ahead, less the time in transit.
 	peerAheadMs int64
@@ -96,7 +96,7 @@ func (l *link) flush() {
 		}
 		if len(l.out) == 0 {
 			l.out = nil
-			if more { // the steps are used up
+			if more { // flushSteps entries have been examined; go on in a later event
 				l.wake()
 			}
 			return
@@ -141,7 +141,7 @@ func (t *Table) receive(from *channels.Link, body string) (valid bool) {
 	if l.broken || t.Runtime.Stopping() {
 		return true
 	}
-	if l.Trusted { // any other peer could move the clock of the whole network
+	if l.Trusted { // an untrusted peer must not move the clock of the whole network
 		t.Channels.Clock.Follow(networkTime)
 	}
 	l.peerAheadMs = wallTime - t.Runtime.Wall()

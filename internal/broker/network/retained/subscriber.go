@@ -23,14 +23,14 @@ const (
 type subscriber struct {
 	*consumer.Consumer
 	interests []*interest
-	sequence  uint64 // Table.numbers when it subscribed last
-	// wantsAll means that the subscriber asked for all retained messages when it subscribed last.
-	// fromStart means that it also did when its subscription began.
+	sequence  uint64 // the value of Table.numbers at its last subscribe
+	// wantsAll means that the subscriber asked for all retained messages at its last subscribe.
+	// fromStart means that it also asked for them when its subscription began.
 	wantsAll  bool
 	fromStart bool
-	newUntil  time.Duration // until then, other brokers may not know of it; monotonic
-	// skippedUpTo replaces sequence for each topic whose live messages were all published before the
-	// subscriber came, and arrived afterwards.
+	newUntil  time.Duration // until then, other brokers may not know the subscriber; monotonic
+	// skippedUpTo replaces sequence for each topic whose messages the subscriber has skipped so far,
+	// because they were published before it subscribed, although they arrived afterwards.
 	skippedUpTo map[string]uint64
 	owed        []owed
 }
@@ -39,18 +39,18 @@ type subscriber struct {
 type owed struct {
 	entry   *entry
 	version version
-	message *message.Message // the entry may evict it meanwhile
+	message *message.Message // kept here, because the entry may evict it meanwhile
 	since   time.Duration
-	// precaution means that the live copies are probably just slow.
+	// precaution means that the live copy is probably just slow, so the wait for it is longer.
 	precaution bool
 }
 
 // lastLive describes the messages that a topic has delivered to subscribers. The fields that end in
 // At are the values of Table.numbers at those moments.
 type lastLive struct {
-	newest   int64 // the highest time of a live copy
+	newest   int64 // the highest version time of a live copy
 	newestAt uint64
-	otherAt  uint64 // of the last message that is no live copy, and may be newer than any version
+	otherAt  uint64 // for the last ordinary message, which may be newer than any version
 }
 
 func (t *Table) consumerOpened(c *consumer.Consumer) {
@@ -93,9 +93,9 @@ func (t *Table) getsRetained(c *consumer.Consumer, filter message.Destination) b
 	return c.Durable() == nil && t.Dests.Policies().Find(filter).AlwaysRetroactive
 }
 
-// retainedSent handles an MQTT SUBSCRIBE that has opened no retroactive consumer: one of a resumed
-// session, a repeated one, or one with a queue. The subscriber has received the messages that are
-// here, and is owed the others. Its consumer has only this filter.
+// retainedSent handles an MQTT SUBSCRIBE that has opened no retroactive consumer: it resumes a
+// session, repeats a filter, or reads a queue. The subscriber has received the retained messages
+// that are on this broker, and gets the rest when they are fetched. Its consumer has only x.Filter.
 func (t *Table) retainedSent(x consumer.RetainedSent) {
 	s := t.subscribers[x.Consumer.Number()]
 	if s == nil {
@@ -182,7 +182,7 @@ func (t *Table) publishedLive(x dest.Enqueued) {
 		return
 	}
 	last := t.lastLive.Get(d)
-	if time := x.Message.Arrival; time == 0 { // it is no live copy
+	if time := x.Message.Arrival; time == 0 { // the message is not the live copy of a retained one
 		last.otherAt = t.nextNumber()
 	} else if time >= last.newest {
 		last.newest = time
@@ -190,8 +190,8 @@ func (t *Table) publishedLive(x dest.Enqueued) {
 	}
 }
 
-// Predates implements dest.Retainer. The subscriber is then due the topic's retained message, like
-// one that subscribes after the live copy has arrived.
+// Predates implements dest.Retainer. c skips x, which was published before c subscribed. c must
+// then get the topic's retained message, as if it had subscribed after the live copy had arrived.
 func (t *Table) Predates(c dest.Consumer, x dest.Target) {
 	s, d := t.subscribers[c.Number()], x.Dest
 	if s == nil {
@@ -199,7 +199,7 @@ func (t *Table) Predates(c dest.Consumer, x dest.Target) {
 	}
 	last := t.lastLive.Peek(d)
 	if last != nil && max(last.newestAt, last.otherAt) > s.subscribedAt(d) {
-		return // it has had a message of the topic
+		return // the subscriber has already received a message of the topic
 	}
 	if s.skippedUpTo == nil {
 		s.skippedUpTo = map[string]uint64{}
@@ -221,7 +221,8 @@ func (t *Table) Predates(c dest.Consumer, x dest.Target) {
 	t.owe(s, owed{entry: e, version: e.version, message: e.message, since: t.Runtime.Mono()})
 }
 
-// hasSkipped reports whether a subscriber has missed the live copy of an entry; see Predates.
+// hasSkipped reports whether a subscriber has skipped an entry's live copy, which was published
+// before it subscribed.
 func (t *Table) hasSkipped(s *subscriber, d *dest.Destination, e *entry) bool {
 	last := t.lastLive.Peek(d)
 	return s.skippedUpTo[d.Name.Name] != 0 && last != nil && last.newest == e.time
@@ -233,7 +234,7 @@ func (s *subscriber) subscribedAt(d *dest.Destination) uint64 {
 }
 
 // liveCopies returns e.live, but after sweepPeriod it no longer expects live copies that are not
-// stored. If one arrives nevertheless, given recognizes it.
+// stored. If such a live copy arrives nevertheless, given.repeats recognizes it.
 func (t *Table) liveCopies(e *entry) liveCopies {
 	if e.live == sentCopies && t.Runtime.Mono()-e.since >= sweepPeriod {
 		return noCopies
@@ -251,7 +252,7 @@ func (t *Table) expectsLive(d *dest.Destination, e *entry) bool {
 // catchUp gives a version that a peer has sent to the subscribers that may get no live copy.
 func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 	now := t.Runtime.Mono()
-	// A stored live copy still arrives after a missing link, together with the messages before it.
+	// A live copy in a network durable subscription still arrives after an outage, in its order.
 	storedCopyComes := e.live == storedCopies && len(d.Bindings) > 0
 	missedByAll := why != changed && !storedCopyComes
 	o := owed{entry: e, version: e.version, message: e.published(), since: now}
@@ -259,15 +260,15 @@ func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 		switch {
 		case !t.lacks(s, o):
 		case s.readsQueue():
-			// A queue would deliver the live copy too, because given cannot filter it. So such a subscriber
-			// gets only the versions that answer its subscribe.
+			// A queue would deliver the live copy too, because duplicates are filtered only on topics. So a
+			// subscriber that reads a queue gets only the versions that answer its subscribe.
 			if why == asked && e.message != nil {
 				t.give(s, o, true)
 			}
 		case why == asked && now < s.newUntil:
-			s.newUntil = now + demandDelay // a long answer does not make it old
+			s.newUntil = now + demandDelay // s counts as new for as long as the answer lasts
 			t.give(s, o, !s.Resumes())
-		case e.live == noCopies: // there is nothing to wait for
+		case e.live == noCopies: // no live copy will come
 			t.give(s, o, false)
 		case missedByAll || now < s.newUntil || t.hasSkipped(s, d, e):
 			t.owe(s, o)
@@ -290,8 +291,8 @@ func (t *Table) owe(s *subscriber, o owed) {
 	}
 }
 
-// giveRefilled gives a message that has been fetched again to those who have subscribed since it
-// was evicted.
+// giveRefilled gives a message that has been fetched again to the subscribers that have subscribed
+// since it was evicted.
 func (t *Table) giveRefilled(d *dest.Destination, e *entry, evictedAt uint64) {
 	o := owed{entry: e, version: e.version, message: e.message}
 	for _, s := range t.subscribersOf(d) {
@@ -330,8 +331,8 @@ func (t *Table) lacks(s *subscriber, o owed) bool {
 	return !hadOther && !hadLive && last.newest <= e.time
 }
 
-// settle gives a subscriber the versions whose live copies are overdue. While some live copies
-// still arrive, the others are probably behind them in a backlog.
+// settle gives a subscriber the versions whose live copies are overdue. While some of the awaited
+// live copies still arrive, it waits for the rest, which are probably behind them in a backlog.
 func (t *Table) settle(s *subscriber) {
 	if s.Closed() || t.Runtime.Stopping() {
 		return
@@ -366,7 +367,8 @@ func (t *Table) settle(s *subscriber) {
 	t.Runtime.After(liveDelay, func() { t.settle(s) })
 }
 
-// give delivers a version to one subscriber. first says that it precedes all live messages.
+// give delivers a version to one subscriber. first says that the version answers the subscribe, and
+// so precedes all live messages.
 func (t *Table) give(s *subscriber, o owed, first bool) {
 	if o.message.Expired(t.Runtime.Wall()) {
 		return

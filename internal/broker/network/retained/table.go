@@ -45,30 +45,30 @@ type Table struct {
 	entries map[string]*entry
 	order   []*entry
 	index   nameindex.Index[*entry] // empty unless linked is set
-	numbers uint64                  // the last of an entry, interest, want or live message
+	numbers uint64                  // the last number of an entry, interest, want or live message
 	linked  bool                    // the broker has had a link, so tombstones are worth storing
 
 	links     []*link
 	byChannel map[*channels.Link]*link
-	wants     nameindex.Index[*want] // of the peers
-	hubLinks  []*link                // those of links that forward to a hub
-	role      role                   // as the peers know it
+	wants     nameindex.Index[*want] // the filters that the peers have asked for
+	hubLinks  []*link                // the links that forward to a hub
+	role      role                   // this broker's role, as the peers know it
 	mayPair   bool                   // the peer that stated its role last is no hub
 
-	copies         list.List // of the entries that have a copy in memory, oldest first
-	evicted        int       // entries
-	fetching       []*entry  // includes all that have a fetch
+	copies         list.List // the entries that have a copy in memory, oldest first
+	evicted        int       // the number of evicted entries
+	fetching       []*entry  // includes all entries whose evicted message is being fetched
 	warnedOfMemory bool
 
 	restoredUpTo uint64                      // the number of the last entry that came from the store
-	leftAt       map[message.BrokerID]uint64 // numbers when a peer's link closed
+	leftAt       map[message.BrokerID]uint64 // the value of numbers when each peer's link closed
 
 	interests     map[string]*interest
 	interestOrder []*interest
 	interestIndex nameindex.Index[*interest]
 
-	subscribers      map[uint64]*subscriber // by Consumer.Number; nil until there is one
-	queueSubscribers int                    // those whose consumer reads a queue
+	subscribers      map[uint64]*subscriber // by Consumer.Number; nil before the first
+	queueSubscribers int                    // the total length of all interests' onQueues
 	lastLive         dest.Attachment[lastLive]
 	sweeping         bool
 }
@@ -81,16 +81,16 @@ type entry struct {
 	message *message.Message // also in the topic's recovery buffer; nil if cleared or evicted
 	// clearing is what subscribers need of the message that has cleared the topic. It is not stored.
 	clearing *message.Message
-	cached   bool // a spoke has it only for its subscribers, and does not store it
+	cached   bool // a spoke has the entry only for its subscribers, and does not store it
 	stored   bool
-	since    time.Duration // when it got its version; monotonic
-	holders  []*link       // to the spokes that store this version
+	since    time.Duration // when the entry got its version; monotonic
+	holders  []*link       // the links to the spokes that store this version
 	given    *given        // nil if no subscriber has got a version ahead of its live copy
 
-	inCopies  *list.Element // set if message is a copy
+	inCopies  *list.Element // the entry's element of Table.copies, if message is a copy
 	evictedAt uint64        // Table.numbers when the copy was evicted, or 0
 	fetch     *fetch        // nil unless somebody waits for the evicted copy
-	// outdatedElsewhere means that a peer holds an older version, which its link cannot replace.
+	// outdatedElsewhere means that a peer holds an older version, and no link can bring it this one.
 	outdatedElsewhere bool
 }
 
@@ -160,7 +160,7 @@ func (t *Table) restore(topic message.Destination, rec store.Record) {
 	e := t.entry(topic)
 	e.header = h
 	e.stored = true
-	e.since = -sweepPeriod // too old for anything of it to be on its way
+	e.since = -sweepPeriod // so old that no live copy is expected any more
 	switch {
 	case m == nil: // only a broker in a network stores tombstones
 		t.joinNetwork()
@@ -195,7 +195,7 @@ func (t *Table) entry(topic message.Destination) *entry {
 	return e
 }
 
-// has is false for an entry that has been forgotten, to which lists may still point.
+// has reports whether e is still in the table. Lists may still point to a forgotten entry.
 func (t *Table) has(e *entry) bool { return t.entries[e.name.Name] == e }
 
 // maxSorted is the number of matches above which a scan examines all entries, a few at a time,
@@ -207,7 +207,7 @@ func (t *Table) candidates(filter message.Destination) []*entry {
 	if few, ok := nameindex.Few(&t.index, filter, maxSorted); ok {
 		return few
 	}
-	return slices.Clip(t.order) // sweep replaces the list, and all else appends to it
+	return slices.Clip(t.order) // safe to share: the list is only replaced or appended to
 }
 
 // joinNetwork builds the name index when the first link opens. A lone broker needs none.
@@ -235,7 +235,7 @@ func (t *Table) changedHere(x dest.Target) {
 		if e := t.entries[d.Name.Name]; e != nil && e.message != nil {
 			t.setMessage(e, nil)
 			t.store(e)
-			if !e.isCopy() { // brokers that have evicted it can no longer fetch it
+			if !e.isCopy() { // tell the brokers that have evicted it, as they can no longer fetch it
 				t.share(e, missed)
 			}
 		}
@@ -286,13 +286,13 @@ func (t *Table) nextTime(topic message.Destination, age int64) int64 {
 	return at
 }
 
-// publish makes a new version. m is nil if the topic is cleared. sent is the client's message, or
-// nil.
+// publish gives a topic a new version with the retained message m, which is nil if the topic is
+// cleared. sent is the message as the client has sent it, or nil.
 func (t *Table) publish(topic message.Destination, m, sent *message.Message, live liveCopies) {
 	e := t.entry(topic)
 	v := version{t.nextTime(topic, 0), t.Runtime.ID}
 	if t.linked && sent != nil && sent.Arrival > e.time {
-		v.time = sent.Arrival // unless another version has come during a commit
+		v.time = sent.Arrival // keep the time of the send, as no later version has come since
 	}
 	t.replace(e, newHeader(v, t.Runtime.Wall(), live), m)
 	e.cached = false
@@ -344,7 +344,7 @@ func (t *Table) changeRecord(e *entry) {
 	// A tombstone that replaces a record needs no more space.
 	tombstoneFits := func() bool { return e.stored || !t.Journal.DiskFullWith(0) }
 	switch {
-	case e.cached || e.isEvicted() || !t.has(e): // the next run gets it from the peers
+	case e.cached || e.isEvicted() || !t.has(e): // not stored; the next run gets it from the peers
 	case m != nil && messageFits():
 		t.Journal.PutRecord(key, e.encode(), m)
 		e.stored = true

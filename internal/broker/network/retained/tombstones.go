@@ -9,9 +9,9 @@ import (
 )
 
 // A tombstone is needed while a peer may hold an older version: because the peer has been away, or
-// because its link cannot carry the tombstone. Each broker keeps it for its own peers, which covers
-// the whole network. The limits below apply only to tombstones that no peer needs. Until then,
-// those serve a broker that joins with an old store.
+// because its link cannot carry the tombstone. Each broker keeps tombstones for its own peers,
+// which covers the whole network. The limits below apply only to tombstones that no peer needs.
+// Within the limits, those tombstones serve a broker that joins with an old store.
 const (
 	tombstoneLife = peers.RetentionDays * 24 * 3600 * 1000 // ms
 	maxTombstones = 250_000
@@ -21,10 +21,10 @@ const (
 type tombstoneSweep struct {
 	t      *Table
 	excess int
-	// allInStep means that each peer has compared its entries with this broker's; see link.inStep.
+	// allInStep means that each peer that may return has compared its entries with this broker's.
 	allInStep bool
-	// sharedUpTo is the number of the last entry that a peer which is not in step can have heard of.
-	// Later tombstones may go to keep the limit, so a peer that never returns costs bounded memory.
+	// sharedUpTo is the number of the last entry that a peer which has not compared its entries may
+	// know. Later tombstones may be dropped at maxTombstones, so a lost peer costs bounded memory.
 	sharedUpTo uint64
 }
 
@@ -71,7 +71,8 @@ func (s *tombstoneSweep) drops(e *entry) bool {
 	return old || surplus
 }
 
-// noteReplaced checks whether source, from which an entry's last version came, can get the new one.
+// noteReplaced checks whether source, the peer that sent an entry's previous version, can be sent
+// the new version.
 func (t *Table) noteReplaced(e *entry, source message.BrokerID) {
 	if e.outdatedElsewhere || message.Visited(e.path, source) {
 		return
