@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// virtualCommand has a virtualUpdate in JSON.
+	// virtualCommand is the kind of the command that carries a virtualUpdate in JSON.
 	virtualCommand = "virtual"
 	// virtualPrefix and a queue's name are the key of its record, a virtualRecord in JSON.
 	virtualPrefix        = "virtual/"
@@ -40,8 +40,8 @@ const (
 	// maxSentSelectors limits the bytes of a command with selectors, which must fit an OpenWire
 	// string.
 	maxSentSelectors = 16 << 10
-	// A deletion waits for up to bridgeSteps times bridgeStep for the end of the queue's bridges. The
-	// news that its last consumer has closed may be taking a slower path.
+	// A peer's deletion waits up to bridgeSteps times bridgeStep for the bridges' subscriptions on the
+	// queue to end. The news that the last consumer has closed may be taking a slower path.
 	bridgeSteps = int(2 * time.Second / bridgeStep)
 	bridgeStep  = time.Millisecond
 )
@@ -53,7 +53,8 @@ type virtualQueue struct {
 	// it replaced. It is 0 for a queue that was created before roamingClients was set.
 	Time    int64 `json:"time"`
 	Deleted bool  `json:"deleted,omitempty"`
-	// Inactive means that gcInactiveDestinations has deleted the queue, which must delete no message.
+	// Inactive means that gcInactiveDestinations has deleted the queue. Other brokers then delete
+	// theirs only if it is empty.
 	Inactive bool `json:"inactive,omitempty"`
 	// SelectorTime is when the queue's cached selectors last changed, counted like Time.
 	SelectorTime int64 `json:"selectorTime,omitempty"`
@@ -63,7 +64,7 @@ type virtualUpdate struct {
 	virtualQueue
 	// Selectors are the queue's cached selectors. "" matches every message.
 	Selectors []string `json:"selectors,omitempty"`
-	// IsCovered means that the sender informs its direct peers itself; see channels.Table.Covers.
+	// IsCovered means that the sender sends the update to all its direct peers, so they need no relay.
 	IsCovered bool `json:"covered,omitempty"`
 }
 
@@ -112,7 +113,8 @@ type Table struct {
 	clients   *roaming.Network
 
 	byName map[string]virtualQueue
-	// usedUnder has, for each queue with a use that is not recorded yet, its state's Time at that use.
+	// usedUnder has, for each queue with a use that is not recorded yet, the Time of the queue's state
+	// at that use.
 	usedUnder map[string]int64
 	// applying is the queue that is being created or deleted for a peer.
 	applying message.Destination
@@ -172,8 +174,8 @@ func (v *Table) isSharedWith(peer message.BrokerID, name message.Destination) bo
 }
 
 // CheckNotDeleted returns an error for a peer's message that was under way when its queue was
-// deleted. It is refused and not dropped: the peer deletes it with its own queue, unless it has a
-// later state, which brings the queue back here.
+// deleted. The message is refused rather than dropped: the peer deletes it with its own queue,
+// unless the peer has a later state, which brings the queue back here.
 func (v *Table) CheckNotDeleted(queue message.Destination, peer message.BrokerID) error {
 	if queue.Kind != message.Queue {
 		return nil
@@ -253,9 +255,9 @@ func (v *Table) used(c *consumer.Consumer) {
 	}
 }
 
-// recordUseLater advances a state's Time after useStep, for a use that the state already covers. A
-// broker that knows the state dates a deletion just after it, even if the deletion preceded the
-// use.
+// recordUseLater advances a state's Time after useStep, for a use that falls before that Time.
+// Otherwise a deletion on a broker that knows the state would be dated just after the state, and
+// would win even if it preceded the use.
 func (v *Table) recordUseLater(name message.Destination) {
 	_, hasTimer := v.usedUnder[name.Name]
 	v.usedUnder[name.Name] = v.byName[name.Name].Time
@@ -266,7 +268,7 @@ func (v *Table) recordUseLater(name message.Destination) {
 		at := v.usedUnder[name.Name]
 		delete(v.usedUnder, name.Name)
 		if q := v.byName[name.Name]; q.Time == at && v.dests.Exists(name) && !v.rt.Stopping() {
-			q.Time++ // of two states with one time, the queue exists
+			q.Time++ // enough to tie with such a deletion, and the existing queue wins a tie
 			v.set(q, source{})
 		}
 	})
@@ -298,7 +300,7 @@ func (v *Table) set(q virtualQueue, from source) {
 	var leftOut []message.BrokerID
 	if from.isCovered {
 		leftOut = v.channels.Relay(from.Link, func(to *channels.Link) {
-			if v.byName[q.Name] == q { // a later state has its own flood
+			if v.byName[q.Name] == q { // else a later state has been sent to the peers since
 				v.send(to, q)
 			}
 		})
@@ -345,7 +347,7 @@ func (v *Table) sendUpdate(l *channels.Link, u virtualUpdate) {
 	u.Selectors = v.dests.CachedSelectors(u.Name)
 	body, _ := json.Marshal(u) // it cannot fail for these types
 	if len(body) > maxSentSelectors && len(u.Selectors) > 0 {
-		u.Selectors = []string{""} // the peer keeps too many messages, and loses none
+		u.Selectors = []string{""} // select everything, so the peer loses no message
 		body, _ = json.Marshal(u)
 	}
 	l.Send(virtualCommand, string(body))
@@ -431,7 +433,7 @@ func (v *Table) onDeleted(from source, q virtualQueue) {
 	}
 }
 
-// removeAfterBridges applies a deletion once the queue has no bridge, or after some steps.
+// removeAfterBridges applies a deletion once the queue has no bridge, or after steps more checks.
 func (v *Table) removeAfterBridges(from source, q virtualQueue, steps int) {
 	d := v.dests.Find(q.destination())
 	hasBridge := d != nil && len(d.Bridges) > 0
