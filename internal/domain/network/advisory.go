@@ -56,27 +56,27 @@ const MaxConsumers = 10_000
 const maxSince = 1 << 62
 
 // RemoteDemand describes the consumers behind a subscription. Hopwire peers receive it with the
-// subscription's advisory. The zero value is one consumer without a selector, which is what
-// advisories of other brokers amount to.
+// subscription's advisory. The zero value is one consumer without a selector, which is how an
+// advisory from ActiveMQ is read.
 type RemoteDemand struct {
 	Selectors Selectors
 	// Others is the number of consumers besides the first.
 	Others int
-	// Routed means that the subscription is its broker's route to the consumers of the first broker in
-	// its path, and takes messages for them from any distance.
+	// Routed means that the subscription is a route: it leads to the consumers on the first broker of
+	// its broker path, and takes messages for them from any distance.
 	Routed bool
-	// OwnVirtual means that the consumers' broker feeds them through virtual destinations of its own,
-	// so other brokers need not.
+	// OwnVirtual means that the consumers' broker copies messages to them through its own virtual
+	// destinations, so other brokers need not make those copies.
 	OwnVirtual bool
 	// Groups holds the buckets in which the consumers own message groups (networkGroupLease).
 	Groups Buckets
 	// Since orders the exclusive consumers of a network: lower is older. It is 0 for other consumers.
 	Since int64
-	// Prefetch is the sum of the prefetch sizes of a queue's consumers, if all are on the first broker
-	// of the path and every link to it balances. Otherwise it is 0. A client's consumer has it only if
-	// its ConsumerInfo says something else.
+	// Prefetch is the sum of the prefetch sizes of a queue's consumers, if they are all on one broker
+	// and every link to that broker supports load balancing. Otherwise it is 0. For a client's
+	// consumer it is set only if the actual prefetch differs from the one in the ConsumerInfo.
 	Prefetch int
-	// Paths are those of a subscription that is no route. A network durable has them in its metadata.
+	// Paths lead to the consumers if Routed is false. A network durable stores them in its metadata.
 	Paths Paths
 }
 

@@ -21,10 +21,10 @@ const (
 	level3Prefix = controlPrefix + "3 "
 	queryFormat  = level3Prefix + "capacity? %d %d %q %q"
 	reportFormat = level3Prefix + "capacity %d %d %d"
-	// The endings of a query for an IdleReport, and of its report.
+	// The suffixes of a query that asks for an IdleReport, and of the report that answers it.
 	idleQuery  = " offer"
 	idleFormat = " offer %d %d %d %q"
-	// Further endings, which a broker that does not know them ignores.
+	// Optional suffixes of queries and reports. A broker ignores a suffix that it does not know.
 	messageQuery = " has %q"
 	loadFormat   = " load %d"
 	hiddenEnding = " hidden"
@@ -39,11 +39,11 @@ const (
 //	hopwire/3 capacity? 7 0 "broker-c" "orders.in"
 type CapacityQuery struct {
 	ID       uint64
-	Hops     int // how often it has been passed on
+	Hops     int // how many brokers have relayed the query
 	Broker   message.BrokerID
 	Queue    string
-	AsksIdle bool // it asks for an IdleReport, which needs DeviceLevel
-	// Message, if not empty, is the id of a forwarded message of a group; see CapacityReport.Has.
+	AsksIdle bool // the query asks for an IdleReport, which needs DeviceLevel
+	// Message, if set, asks whether the broker still has the message group's message with this id.
 	Message string
 }
 
@@ -58,41 +58,42 @@ type CapacityReport struct {
 	// PerHour is how many messages the consumers finish per hour while busy; 0 if that is unknown.
 	PerHour int64
 	Idle    IdleReport
-	// Load is how many messages the consumers hold or have waiting for them. It is valid with HasLoad,
-	// which is false beside an IdleReport, for a summary route, and from or through Hopwire 0.6.0.
+	// Load is how many messages the consumers hold or have waiting for them. It is valid only if
+	// HasLoad is set. HasLoad is false in a report with an IdleReport, in a hub's report for all its
+	// spokes, and in a report that Hopwire 0.6.0 has made or relayed.
 	Load    int
 	HasLoad bool
 	// HidesLoad means that Load says nothing about the work of some consumer, because its messages
 	// are acknowledged on delivery. It is valid with HasLoad.
 	HidesLoad bool
-	// SlowStart means that the consumers may all live for one message, so Room applies even if they
-	// have no competitor.
+	// SlowStart means that each consumer is new and may close after one message. The sender must then
+	// keep to Room even if no other consumer competes for the queue.
 	SlowStart bool
-	// Has means that CapacityQuery.Message is still there, and will be consumed or sent back.
+	// Has means that the broker still has CapacityQuery.Message, and will deliver it or send it back.
 	Has bool
 }
 
-// IdleReport is the part of a CapacityReport that lets a broker pass on the messages that it has
-// received from peers. Its numbers concern the consumers for which no message is pending.
+// IdleReport is the part of a CapacityReport that lets a broker forward messages that it has itself
+// received from peers. It describes only the consumers for which no message is pending.
 //
 //	hopwire/3 capacity 7 2 9000 offer 3 1 2 ""
 type IdleReport struct {
 	Rule      ReturnRule
-	Count     int       // how many of them can take a message now
-	Room      int       // that, and a spare message for each
-	Selectors Selectors // theirs, if they may refuse a message
+	Count     int       // how many of these consumers can take a message now
+	Room      int       // Count, plus one spare message for each consumer
+	Selectors Selectors // the consumers' selectors; empty if any message may be sent
 }
 
-// ReturnRule says which forwarded messages may travel to the broker that sent an IdleReport. Each
-// broker on the path can lower it.
+// ReturnRule says which already forwarded messages may travel to the broker that sent an
+// IdleReport. Each broker that relays the report can make the rule stricter.
 type ReturnRule uint8
 
 // The return rules.
 const (
 	ReturnUnknown   ReturnRule = iota // the consumers could not be asked
-	ReturnClosed                      // none
-	ReturnForbidden                   // those that have visited no broker on the path
-	ReturnAllowed                     // all
+	ReturnClosed                      // no message may travel
+	ReturnForbidden                   // only messages that have visited no broker on the path
+	ReturnAllowed                     // every message may travel
 )
 
 // Encode returns the text of the ControlCommand.
@@ -146,7 +147,7 @@ func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
 	o := &r.Idle
 	n, err := fmt.Sscanf(text, reportFormat+idleFormat, &r.ID, &r.Room, &r.PerHour, &o.Rule, &o.Count,
 		&o.Room, &o.Selectors)
-	if n == 3 { // it has no IdleReport
+	if n == 3 { // the report has no IdleReport
 		found, _ := fmt.Sscanf(text, reportFormat+loadFormat, &r.ID, &r.Room, &r.PerHour, &r.Load)
 		r.HasLoad = found == 4
 		r.Load = max(0, clampRoom(r.Load))
@@ -163,11 +164,11 @@ type Balancer interface {
 	// SendCapacityQuery sends a query to the peer, behind the messages delivered so far. The report
 	// comes back through bridge.Local.OnCapacity, unless the link ends first.
 	SendCapacityQuery(q CapacityQuery)
-	// OpenWindow ends the slow start of the subscription's window. During slow start, the subscription
-	// would lose its round-robin turns to other consumers.
+	// OpenWindow gives the subscription its full window at once. With the small initial window, the
+	// subscription would lose its round-robin turns to other consumers.
 	OpenWindow()
 	// Shares reports whether the peer answers a query for an IdleReport.
 	Shares() bool
-	// Linked reports whether the link still carries queries. It can outlive the subscription.
+	// Linked reports whether the link still carries queries, even if the subscription has closed.
 	Linked() bool
 }

@@ -4,7 +4,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// SurveyLevel is the protocol level from which brokers survey their network for an operator.
+// SurveyLevel is the protocol level from which brokers answer surveys: an operator's queries to all
+// brokers of a network.
 const SurveyLevel = 2
 
 // SurveyPrefix begins the text of the ControlCommands of a survey. The core passes them on without
@@ -18,41 +19,41 @@ type Channel struct {
 	Peer     message.BrokerID
 	PeerName string
 	Level    int         // the lower of both brokers' protocol levels
-	Dialled  bool        // by this broker
-	Address  PeerAddress // set if Forwards is
+	Dialled  bool        // this broker has opened the connection
+	Address  PeerAddress // where the link leads; set only if Forwards is true
 	// As is the local user whose permissions limit the link; nil means no limit.
 	As *message.Principal
 	// Carries reports whether the network connector's included and excluded destinations permit a
 	// destination. It is nil if the connector has no such lists, or belongs to the peer.
 	Carries func(message.Destination) bool
-	// Terms are known from DeviceLevel on.
+	// Terms are the network connector's settings. They are known only on links of DeviceLevel or more.
 	Terms LinkTerms
 	// Forwards and Receives are the directions in which messages cross.
 	Forwards, Receives bool
 	Carrier            Carrier
 	Lender             Lender
-	// AfterDemand calls f in a later event, when this broker has advertised all that the peer has
-	// advertised so far of the consumers on broker origin.
+	// AfterDemand calls f in a later event, once this broker has passed on every advisory that the
+	// peer has sent so far about the consumers on broker origin.
 	AfterDemand func(origin message.BrokerID, f func())
 	// HasDemand reports whether the bridge serves all topic subscribers that the peer had when the
 	// link opened.
 	HasDemand func() bool
-	// SeesConsumersOf reports whether the bridge hears of the peer's consumers of a destination.
-	// SeesAllConsumers means that no destinationFilter hides any.
+	// SeesConsumersOf reports whether the bridge receives advisories of the peer's consumers of a
+	// destination. SeesAllConsumers means that no destinationFilter hides any consumer.
 	SeesConsumersOf  func(message.Destination) bool
 	SeesAllConsumers bool
 	// AfterRoundTrip calls f when all that the peer has sent so far has arrived, unless the link ends.
 	AfterRoundTrip func(f func())
 	Out            Output
 	Closed         bool
-	// ServesAll means that the bridge has received all of the peer's demand and forwards for it, that
-	// its connector leaves nothing out, and that the peer has been heard lately.
+	// ServesAll means that the bridge has subscribed for all of the peer's demand, that its connector
+	// leaves out no destination, and that the peer has responded recently.
 	ServesAll bool
 	// PeerIsHub means that the peer has said that it has more than HubLinks peers.
 	PeerIsHub bool
 }
 
-// Carrier forwards the messages of a durable subscription that is being handed over.
+// Carrier forwards the messages of a durable subscription whose subscriber has changed brokers.
 type Carrier interface {
 	// Refuses returns why the link never carries a message, or "".
 	Refuses(m *message.Message) message.Reason
@@ -97,7 +98,7 @@ type Traffic struct {
 
 // Dials tells a broker which links its network connectors may still open.
 type Dials interface {
-	// FirstDial returns the name of a connector that has neither linked nor failed yet, or "".
+	// FirstDial returns the name of a connector whose first attempt to connect has not ended, or "".
 	FirstDial() string
 	// MayDial reports whether any connector, and whether a duplex one, may lead to a peer.
 	MayDial(peer message.BrokerID) (byAny, byDuplex bool)

@@ -16,8 +16,8 @@ type ControlKind uint8
 
 // The kinds of control commands.
 const (
-	// Ask queries which of Keys the peer has stored durably. The peer first closes the asker's
-	// connections that are not among Links, and then sends Known with the same ID.
+	// Ask queries which messages in Control.Keys the peer has stored durably. The peer first closes
+	// the asker's connections that are not in Control.Links, and then sends Known with the same ID.
 	Ask ControlKind = iota + 1
 	// Known answers an Ask with one flag per key, in the same order.
 	Known
@@ -50,7 +50,7 @@ type Control struct {
 	Keys  []InDoubtKey
 	Known []bool
 	// Seen, in an Ask, means that the asker understands Seen in the answer. In a Known, it means that
-	// a client may have received one of the missing messages before the peer was killed.
+	// a client may have received a message that the peer, after a crash, no longer has.
 	Seen bool
 
 	Inquiry
@@ -73,8 +73,8 @@ const (
 var kindWords = [...]string{message.Queue: "queue", message.Topic: "topic",
 	message.TempQueue: "temp-queue", message.TempTopic: "temp-topic"}
 
-// KeysThatFit returns how many leading keys fit in one Control beside the links: at least one, at
-// most MaxControlKeys.
+// KeysThatFit returns how many of the first keys fit in one Control together with links. The result
+// is at most MaxControlKeys, and at least 1 unless keys is empty.
 func KeysThatFit(links []message.ConnectionID, keys []InDoubtKey) int {
 	size := 64
 	for _, l := range links {

@@ -23,14 +23,14 @@ type Endpoint interface {
 	Capacity(q CapacityQuery, done func(CapacityReport))
 	MaySkip(topics []string) SkipVerdict
 
-	// These methods receive the peer's answers. OnInDoubtAnswer gets a Known or a Later. An end that
-	// never asks returns false.
+	// These methods receive the peer's answers. OnInDoubtAnswer receives a Known or a Later. An
+	// endpoint that never sends the matching query returns false.
 	OnInDoubtAnswer(c Control)
 	OnTime(wall int64) (valid bool)
 	OnCapacity(r CapacityReport)
 	OnSkip(a SkipAnswer) (valid bool)
 
-	// OnInquiry takes an Ask or a Known that is for the core.
+	// OnInquiry receives an Ask or a Known with an Inquiry, which the broker handles, not the bridge.
 	OnInquiry(c Control)
 
 	// These methods receive the commands that other packages decode.
@@ -54,9 +54,9 @@ var levels = [...]struct {
 	{DeviceLevel, level4Prefix, Endpoint.OnLevel4},
 }
 
-// Dispatch handles the text of a ControlCommand that has arrived on a link of a level, and answers
-// it if it is a query. An error other than the two above has kind message.Protocol. The command may
-// then have been about messages in doubt, so a bridge must end.
+// Dispatch handles the text of a ControlCommand from a link with the given level, and answers a
+// query. Any error but ErrForeignCommand and ErrInvalidCommand has kind message.Protocol. Such a
+// command may have been about messages in doubt, so a bridge must then close its link.
 func Dispatch(end Endpoint, level int, text string) error {
 	if level == 0 || !strings.HasPrefix(text, controlPrefix) {
 		return ErrForeignCommand

@@ -11,6 +11,7 @@
 //	in doubt         said of a forwarded message that the peer may or may not have
 //	level            the version of Hopwire's additions to OpenWire that a link uses
 //	hub, spoke       a broker with many peers; a broker whose only peer is a hub
+//	loan             a shared subscription's message, sent to a member on another broker
 //
 // Between a broker and its own bridges (subscription.go, indoubt.go, durable.go):
 //

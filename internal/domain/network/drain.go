@@ -8,9 +8,9 @@ import (
 
 // DrainPrefix begins the broker id and the connection ids of hopwire drain. In the broker id it is
 // followed by the name of the broker being drained; an id without a name stands for all brokers.
-// Such a peer opens a producer on a queue to keep the drained messages away from bridges, and
-// closes it when the old broker has none of them left. Such a connection may browse a durable
-// subscription that its user could resume, and maxBrowsePageSize does not limit it.
+// The command opens a producer on a queue to keep the drained messages away from bridges, and
+// closes the producer when the drained broker has none left. Its connections may browse a durable
+// subscription that their user could resume, and maxBrowsePageSize does not limit them.
 const DrainPrefix = "ID:drain-of-"
 
 // SearchPrefix begins the client id of hopwire browse when it searches or exports. Such a
@@ -18,8 +18,8 @@ const DrainPrefix = "ID:drain-of-"
 const SearchPrefix = "hopwire-search-"
 
 // ExportPrefix begins the client id of a connection that sends the messages of an export again. No
-// duplicateWindow drops those messages. As the prefix begins like a generated id, no other broker
-// is asked about it.
+// duplicateWindow drops those messages. The prefix begins like a generated client id, so the broker
+// does not query other brokers about the client.
 const ExportPrefix = "ID:export-"
 
 // ExportAction is the AMQ_SCHEDULER_ACTION with which hopwire drain reads a broker's jobs. It is
@@ -31,38 +31,38 @@ const ExportAction = "EXPORT"
 // refuse them.
 const (
 	// ExportRecordsAction is like ExportAction, but the body of each reply is the job's stored record.
-	// Only a broker in its last run takes it, and that broker then fires no job until ResumeAction.
+	// Only a broker started by hopwire hand-over accepts it, and then fires no job until ResumeAction.
 	ExportRecordsAction = "EXPORT_RECORDS"
-	// ImportAction stores a job. The request has the body and the JobOriginProperty of such a reply.
+	// ImportAction stores a job, given the body and JobOriginProperty of an ExportRecordsAction reply.
 	ImportAction = "IMPORT"
-	// ResumeAction lets a broker in its last run fire the jobs that no other broker can take.
+	// ResumeAction lets a broker that is handing over fire the jobs that no other broker can take.
 	ResumeAction = "RESUME"
 )
 
-// JobOriginProperty is a text that is the same whenever a broker exports the same job.
+// JobOriginProperty identifies an exported job. Each export of the same job has the same value.
 const JobOriginProperty = "hopwireJobOrigin"
 
 // ExportProperty holds an ExportedJob as JSON.
 const ExportProperty = "hopwireJob"
 
-// ExportedJob describes the job of a reply to ExportAction. The reply has the job's message, with
-// the schedule that is left of it. The last reply has a zero ExportedJob.
+// ExportedJob describes the job of a reply to ExportAction. The reply contains the job's message,
+// with the remaining part of its schedule. The last reply has a zero ExportedJob.
 type ExportedJob struct {
-	ID string `json:"id"` // its scheduledJobId
-	// Due is when it fires next, in ms since the epoch. It is 0 if a cron entry decides that.
+	ID string `json:"id"` // the job's scheduledJobId
+	// Due is when the job fires next, in ms since the epoch. It is 0 if a cron entry decides the time.
 	Due int64 `json:"due"`
-	// ForSubscription marks the redelivery to one durable subscription.
+	// ForSubscription means that the job is a delayed redelivery to one durable subscription.
 	ForSubscription bool `json:"forSubscription"`
 
-	// The headers of the message that the reply cannot keep.
+	// The original headers of the job's message, which the reply overwrites with its own.
 	Destination message.Destination `json:"destination"`
 	Persistent  bool                `json:"persistent"`
 	Expiration  int64               `json:"expiration"`
 }
 
 // HandOverExclusions returns what hopwire hand-over adds to the excluded destinations of each
-// connector, because the command moves the queues itself. The second entry excludes nothing more.
-// It tells the peer that the first entry is not from the file.
+// connector, because the command moves the queues itself. The first entry excludes all queues. The
+// second only tells the peer that the first does not come from the configuration file.
 func HandOverExclusions() []message.Destination {
 	return []message.Destination{{Kind: message.Queue, Name: ">"},
 		{Kind: message.Queue, Name: "Hopwire.HandOver"}}

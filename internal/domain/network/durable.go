@@ -40,15 +40,15 @@ func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, DurablePre
 // String describes the subscription for operators.
 func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
 
-// PartPrefix begins the name of a part: a durable subscription that holds messages for another one
-// of the same client, while that moves between brokers. The name is MOVED:N:NAME.
+// PartPrefix begins the name, MOVED:N:NAME, of a part: an auxiliary durable subscription that holds
+// messages for the client's subscription NAME while NAME moves between brokers.
 const PartPrefix = "MOVED:"
 
-// SubscriberSum identifies a set of durable subscriptions. It is zero for the empty set.
+// SubscriberSum is a checksum of a set of durable subscriptions. It is zero for the empty set.
 type SubscriberSum uint64
 
-// SumOf returns the sum of some subscriptions. A part counts as the subscription that it is for.
-// The part of an MQTT subscription has only the filter in its name, so the QoS does not count.
+// SumOf returns the checksum of some subscriptions. One named MOVED:N:NAME counts as NAME. Such a
+// name lacks the QoS prefix of an MQTT subscription, so the checksum ignores that prefix.
 func SumOf(keys []DurableKey) SubscriberSum { return RunningSums(keys)[len(keys)] }
 
 // RunningSums returns a list whose element i is SumOf the first i subscriptions.
@@ -76,7 +76,7 @@ func RunningSums(keys []DurableKey) []SubscriberSum {
 
 // BridgeClientID is the client id of a network durable, CONNECTOR_PEER_inbound_BROKER, in parts.
 type BridgeClientID struct {
-	Head   string // CONNECTOR_PEER, which cannot be split because both may contain the token
+	Head   string // CONNECTOR_PEER, which cannot be split because both names may contain Token
 	Token  string // the connector's clientIdToken
 	Broker string
 }
@@ -108,7 +108,7 @@ type NetworkDurable struct {
 	Terms
 	Topic  message.Destination
 	Size   int64         // messages waiting or in flight
-	Linked bool          // a bridge is consuming it now
+	Linked bool          // a bridge is consuming from the subscription now
 	Since  time.Duration // when Linked last changed, or the broker started; monotonic
 }
 
@@ -138,7 +138,7 @@ type DurableMetadata struct {
 	// Ways are the durable routes to the brokers beyond the peer for which messages are kept. Their
 	// paths exclude the peer.
 	Ways []DurableRoute `json:"ways,omitempty"`
-	// Paths are those to all subscribers, unless Routed is set. Releases before 0.8.0 ignore them.
+	// Paths lead to all subscribers, unless Routed is set. Releases before 0.8.0 ignore the field.
 	Paths Paths `json:"paths,omitempty"`
 	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
 	Relays bool `json:"relays,omitempty"`
@@ -147,20 +147,20 @@ type DurableMetadata struct {
 	Ruled bool `json:"ruled,omitempty"`
 	// Bypassed means that messages for the peer itself take another route if there is one.
 	Bypassed bool `json:"bypassed,omitempty"`
-	// Unaddressed is the sequence of the last message that was kept under a TTL, and so has no
-	// targets. The broker sets it.
+	// Unaddressed is the sequence of the last message that was stored while MessageTTL applied instead
+	// of routing. Messages up to this sequence have no targets. The broker sets the field.
 	Unaddressed uint64 `json:"unaddressed,omitempty"`
 	// Closed means that the subscription takes no new messages and is removed when it is empty.
 	Closed bool `json:"closed,omitempty"`
-	// Selective means that all subscribers had selectors, so a new link waits to learn them.
+	// Selective means that all subscribers had selectors, so a new link waits for their advisories.
 	Selective bool `json:"selective,omitempty"`
 	// Groups names the subscribers on the peer itself, if they are all shared subscriptions.
 	Groups []string `json:"groups,omitempty"`
-	// Members identifies the subscribers on the peer itself. It is zero unless the broker has
-	// roamingClients and knows them all.
+	// Members is the checksum of the durable subscribers on the peer itself. It is zero unless this
+	// broker has roamingClients and knows all those subscribers.
 	Members SubscriberSum `json:"members,omitempty"`
-	// Heir is the client id of the bridge that has adopted the subscription as an orphan, and
-	// forwards its remaining messages.
+	// Heir is the client id of another bridge that has taken the subscription over after its own
+	// bridge was gone, and that forwards the remaining messages.
 	Heir string `json:"heir,omitempty"`
 }
 
@@ -178,9 +178,9 @@ const durableRoutesProperty = "hopwireWays"
 type DurableRoute struct {
 	// Path begins with the subscribers' broker and is never empty.
 	Path []message.BrokerID `json:"path"`
-	// Ruled means that the subscribers' broker feeds them itself (RemoteDemand.OwnVirtual).
+	// Ruled means that the subscribers' broker feeds them through its own virtual destinations.
 	Ruled bool `json:"ruled,omitempty"`
-	// Moved means that the route has led through another peer before. It is not advertised.
+	// Moved means that the route has led through another peer before. The flag is not advertised.
 	Moved bool `json:"moved,omitempty"`
 }
 
@@ -228,8 +228,8 @@ func (m *DurableMetadata) Properties() []message.Property {
 	return []message.Property{{Name: durableRoutesProperty, Value: text}}
 }
 
-// DurableRoutesOf decodes the advisory of a network durable, and reports whether that uses routing.
-// Invalid values count as absent.
+// DurableRoutesOf decodes the advisory of a network durable, and reports whether the network
+// durable uses routing. Invalid values count as absent.
 func DurableRoutesOf(advisory *message.Message) (routes []DurableRoute, routed bool) {
 	if json.Unmarshal(property[[]byte](advisory, durableRoutesProperty), &routes) != nil {
 		return nil, false

@@ -9,8 +9,8 @@ import (
 // NoTimeout is the in-doubt timeout that keeps messages in doubt until the peer has answered.
 const NoTimeout time.Duration = -1
 
-// SeveralRuns replaces a peer's run id when more than one run of the peer may hold unsettled
-// messages.
+// SeveralRuns replaces a peer's run id, which identifies one start of its process, if unsettled
+// messages may have been forwarded to more than one run of the peer.
 const SeveralRuns = -1
 
 // LongerTimeout returns the longer of two in-doubt timeouts.
@@ -28,17 +28,18 @@ type PeerAddress struct {
 	PeerName  string
 }
 
-// Absence is the rule by which messages in doubt stop waiting for their peer, for queues and for
-// loans alike. They are released when the peer has not answered for Timeout, or has been replaced.
+// Absence decides how long messages in doubt, from queues or loans, wait for their peer. They are
+// released for redelivery when the peer has not answered for Timeout, or has been replaced.
 type Absence struct {
-	Timeout time.Duration // the longest inDoubtTimeout of its links, or NoTimeout; 0 before the first
+	// Timeout is the longest inDoubtTimeout of the peer's ended links, or NoTimeout; 0 if none ended.
+	Timeout time.Duration
 
-	since   time.Duration // monotonic
-	address PeerAddress   // of the last link; zero if that was in an earlier run
+	since   time.Duration // when the wait began; monotonic
+	address PeerAddress   // of the peer's last link; zero if that link was before this broker's start
 }
 
-// LinkEnded records the end of a link to the peer. isFresh means that the link has put messages in
-// doubt. One that has only failed to settle older ones does not extend their wait.
+// LinkEnded records the end of a link to the peer. isFresh means that the link has put new messages
+// in doubt. A link that has only failed to settle older messages does not extend their wait.
 func (a *Absence) LinkEnded(now time.Duration, to PeerAddress, timeout time.Duration,
 	isFresh bool) {
 	if isFresh || a.Timeout == 0 {
@@ -48,17 +49,17 @@ func (a *Absence) LinkEnded(now time.Duration, to PeerAddress, timeout time.Dura
 	a.address = to
 }
 
-// Restart begins the wait again, because the peer has answered or this broker has started.
+// Restart resets the in-doubt timeout, because the peer has answered or this broker has started.
 func (a *Absence) Restart(now time.Duration) { a.since = now }
 
-// Left returns how much longer the messages wait. isLimited is false if they wait for ever.
+// Left returns how much longer the messages in doubt wait. isLimited is false with NoTimeout.
 func (a *Absence) Left(now time.Duration) (left time.Duration, isLimited bool) {
 	return max(0, a.since+a.Timeout-now), a.Timeout != NoTimeout
 }
 
-// IsReplacedBy reports whether a link to a broker with another id ends the wait: the connector has
-// reached it at the same address and under the same name. A broker keeps its id in its store, so
-// the old store is gone, with its messages and its records.
+// IsReplacedBy reports whether a link to a broker with another id releases the messages in doubt.
+// It does if the connector has reached that broker at the absent peer's address and under its name.
+// A broker keeps its id in its store, so the old store is gone, with its messages and records.
 //
 // A broker with another name, or at another address of the list, may only be standing in for one
 // that will return. An inbound peer never replaces another, because it chooses its own name and its
@@ -67,20 +68,21 @@ func (a *Absence) IsReplacedBy(link PeerAddress) bool {
 	return link.URI != "" && link == a.address && a.Timeout != NoTimeout
 }
 
-// EndsWith reports whether the peer's retirement ends the wait. Only with roamingClients is a name
-// known to belong to one broker.
+// EndsWith reports whether retiring the peer for this cause releases its messages in doubt.
+// Replaced only means that another broker has taken the peer's name. That proves that the peer is
+// gone only with roamingClients, under which each name belongs to one broker.
 func (a *Absence) EndsWith(cause RetireCause, roaming bool) bool {
 	isLimited := a.Timeout != 0 && a.Timeout != NoTimeout
 	return cause == Removed || (cause == Replaced && roaming && isLimited)
 }
 
-// Asker is a peer that queries about messages in doubt, and thereby closes the connections that it
-// has abandoned.
+// Asker is a peer that queries about messages in doubt. Its query also closes the connections to
+// this broker that the peer has abandoned.
 type Asker struct {
 	Peer message.BrokerID
-	User string // the user that it logged in as
-	Ours bool   // it queries over a link that this broker dialled
-	// Keys are the messages that it asks about.
+	User string // the user that the peer logged in as
+	Ours bool   // the query came over a link that this broker dialled
+	// Keys identify the messages that the peer asks about.
 	Keys []InDoubtKey
 }
 
@@ -89,12 +91,12 @@ type Asker struct {
 // broker dialled leads to a configured address and is trusted.
 func (a Asker) MayEnd(user string) bool { return a.Ours || a.User == user }
 
-// Withdrawn has the messages that a peer has asked about after it gave up a link which it may not
-// close (Asker.MayEnd). The peer may have delivered them elsewhere, so that link must not bring
-// them any more. The zero value is empty.
+// Withdrawn is the set of messages that a peer has queried after abandoning a link that it is not
+// allowed to close (Asker.MayEnd). The peer may have delivered these messages elsewhere, so they
+// must be refused if they still arrive on that link. The zero value is empty.
 type Withdrawn struct{ keys map[message.DedupKey]bool }
 
-// maxWithdrawn limits the memory that a false peer can take. It is far more than a socket holds.
+// maxWithdrawn limits the memory that a fake peer can use. A socket holds far fewer messages.
 const maxWithdrawn = 1 << 18
 
 // Add adds the messages of a query.
@@ -117,18 +119,18 @@ type Resolution uint8
 
 // The resolutions.
 const (
-	WasTaken    Resolution = iota // the peer has it: remove it
-	WasNotTaken                   // the peer does not have it: put it back, count unchanged
-	Unconfirmed                   // no answer in time: put it back, count raised
-	MaybeSeen                     // like WasNotTaken, but a client may have received it: count 1
+	WasTaken    Resolution = iota // the peer has the message: remove it
+	WasNotTaken                   // the peer does not have the message: requeue it unchanged
+	Unconfirmed                   // no answer in time: requeue it with the redelivered flag
+	MaybeSeen                     // not on the peer, but a client may have had it: as Unconfirmed
 )
 
 // InDoubtEntry is a queue entry in doubt, with the key by which the peer knows it.
 type InDoubtEntry struct {
 	Ref message.EntryRef
 	Key InDoubtKey
-	// Run is the last Subscription.Run stored before this broker started, if the entry has been in
-	// doubt since then; otherwise 0.
+	// Run is the peer's run id (Subscription.Run) as stored before this broker started, if the entry
+	// has been in doubt since that start. Otherwise it is 0.
 	Run int64
 }
 
@@ -137,14 +139,14 @@ type InDoubtEntry struct {
 type InDoubtKey struct {
 	Destination message.Destination
 	Key         message.DedupKey
-	PathHash    uint32 // distinguishes multipath duplicates; 0 if the asker sends none
+	PathHash    uint32 // tells apart copies that took different paths; 0 if none is sent
 }
 
 // KeyAt returns the key of a message that broker self forwards to destination d on a peer.
 func KeyAt(peer message.BrokerID, d message.Destination, m *message.Message,
 	self message.BrokerID) InDoubtKey {
 	path := message.AppendPath(m.BrokerPath, self)
-	last := len(path) - 1 // not self if the path is folded
+	last := len(path) - 1 // not self if AppendPath has compressed a long path
 	return InDoubtKey{Destination: d, Key: message.NewDedupKey(m, d, path, peer),
 		PathHash: message.PathHash(path[:last], string(path[last]))}
 }

@@ -9,16 +9,16 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Inquiry is the part of a Control that a broker's core exchanges with another, from RoamingLevel
-// on. It needs no bridge that forwards, and other brokers may pass it on. Its lines come first:
+// Inquiry is the part of a Control that brokers handle themselves, not in a bridge, from
+// RoamingLevel on. Any link can carry it, and other brokers may relay it. Its lines come first:
 //
 //	hopwire/1 ask 7 seen
 //	via "ID:a"
 //	to "ID:b"
 //	queue "orders.in" <key><key>…
 //
-// An Ask with Keys says that the asker has no link to that broker, which therefore closes all the
-// asker's connections. A Known without flags says that the broker could not be asked.
+// An Ask with Keys implies that the asker has no link to broker To, which therefore closes all the
+// asker's connections. A Known without flags says that broker To could not be asked.
 type Inquiry struct {
 	// Via is empty unless the Control is an inquiry. In an Ask it lists the asker and the brokers that
 	// have passed the Ask on. In a Known it is the path back, which ends with the receiver.
@@ -27,8 +27,8 @@ type Inquiry struct {
 
 	// Sends, in place of Keys, asks which of a failover client's messages the broker has stored. The
 	// broker first closes that client's connection, if it belongs to User. Seen in the answer means
-	// that the broker, or a peer of it that is not in Asked, may have had any of the messages that it
-	// has not stored.
+	// that a message reported as missing may still have reached the broker, or a peer of the broker
+	// that is not in Asked.
 	Sends []ClientSend
 	User  string
 	Asked []message.BrokerID
@@ -44,9 +44,9 @@ type ClientSend struct {
 // broker answers that it has no such message.
 const idConnection = "hopwire:id"
 
-// SendWithID returns the ClientSend for the two halves of the hash of an application's id. Unless
-// fingerprint is 0, it asks whether a message with that fingerprint is a repeat. Release 0.6.0
-// ignores the fingerprint, because it takes any message with a known id for a repeat.
+// SendWithID returns the ClientSend that queries an application's id, whose hash is high and low.
+// Unless fingerprint is 0, the query is whether a message with that fingerprint is a duplicate.
+// Release 0.6.0 ignores the fingerprint, and treats any message with a known id as a duplicate.
 func SendWithID(to message.Destination, high, low, fingerprint uint64) ClientSend {
 	p := message.ProducerID{Connection: idConnection, Session: int64(high), Value: int64(low)}
 	return ClientSend{Destination: to,
@@ -62,19 +62,19 @@ func (s ClientSend) ApplicationID() (high, low, fingerprint uint64) {
 	return uint64(p.Session), uint64(p.Value), uint64(s.ID.Sequence)
 }
 
-// IDQuestion is the question whether a neighbour has an application's id.
+// IDQuestion queries whether a neighbour has stored a message with an id that an application set.
 type IDQuestion struct {
 	Send   ClientSend          // from SendWithID
-	SentTo message.Destination // as its client has named it
+	SentTo message.Destination // the destination as the client has named it
 }
 
-// IDAnswers is what the neighbours know of some applications' ids. The lists have an element for
-// each id.
+// IDAnswers combines the neighbours' answers to some IDQuestions. Each list has one element for
+// each queried id.
 type IDAnswers struct {
-	StoredBy []message.BrokerID // a broker that has it, or ""
-	Unsure   []bool             // a broker has not answered, or may yet store it
-	// LastDepartureMs is when the latest of the neighbours that are away and may have it has left, in
-	// ms since the epoch. It is 0 if there is none.
+	StoredBy []message.BrokerID // a broker that has stored the id, or ""
+	Unsure   []bool             // a broker has not answered, or may yet store the id
+	// LastDepartureMs is the latest time at which a neighbour that may have the id, and is still
+	// disconnected, has left, in ms since the epoch. It is 0 if there is no such neighbour.
 	LastDepartureMs []int64
 }
 
@@ -89,7 +89,7 @@ const MaxInquiryHops = 16
 
 const sendFormat = "%s %q %q %d %d %d"
 
-// IsInquiry reports whether the command is for the core.
+// IsInquiry reports whether the Control has an Inquiry, which the broker handles, not the bridge.
 func (q *Inquiry) IsInquiry() bool { return len(q.Via) > 0 }
 
 // Fits reports whether the command is short enough for a ControlCommand.

@@ -10,14 +10,14 @@ import (
 )
 
 // DeviceLevel is the protocol level from which brokers act as one for their clients: they share
-// retained messages, MQTT sessions and waiting jobs, and a hub sums up its routes for its spokes.
+// retained messages, MQTT sessions and waiting jobs, and a hub summarizes its routes for spokes.
 const DeviceLevel = 4
 
 // RoamingLevel is the protocol level from which brokers have what roamingClients needs. Its
 // commands are those of the earlier levels, with further kinds and fields.
 const RoamingLevel = 6
 
-// PieceLevel is the protocol level from which a broker joins the pieces of a large message.
+// PieceLevel is the protocol level from which a broker reassembles a large message from fragments.
 const PieceLevel = 7
 
 const (
@@ -35,10 +35,10 @@ func ParseLevel4(text string) (kind, body string, ok bool) {
 	return kind, body, ok
 }
 
-// LinkTerms are the settings of a network connector that limit what may cross its link. Both
-// ends of a link have the same. The lists contain no composite destinations.
+// LinkTerms are the settings of a network connector that limit what may cross its link. Both ends
+// of a link have the same terms. The lists contain no composite destinations.
 type LinkTerms struct {
-	Connector                 string // its name
+	Connector                 string // the connector's name
 	Dynamic, Static, Excluded policy.List
 	StaticBridge              bool
 	// Routed means that the connector sets no TTL, so that it reaches any distance.
@@ -64,7 +64,7 @@ func (t *LinkTerms) Permits(d message.Destination) bool {
 
 // Encode returns the command with which a one-way bridge sends its terms to the peer.
 func (t *LinkTerms) Encode() string {
-	body, _ := json.Marshal(t) // it cannot fail for these types
+	body, _ := json.Marshal(t) // cannot fail for these types
 	return Level4(termsKind, string(body))
 }
 

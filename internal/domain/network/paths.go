@@ -25,7 +25,7 @@ const (
 // AnyHops is the MaxHops of a path on which no connector has a messageTTL.
 const AnyHops = math.MaxInt32
 
-// DemandPath is a path to a broker with consumers, over links that do not route.
+// DemandPath is a path to a broker with consumers, over links that use a TTL instead of routing.
 type DemandPath struct {
 	// Brokers begins with the consumers' broker, and ends with the next broker. It is empty for this
 	// broker's own consumers.
@@ -33,7 +33,7 @@ type DemandPath struct {
 	// MaxHops is how many hops a message may have made so far, and still pass every messageTTL on the
 	// path. It is -1 if not even a new message passes.
 	MaxHops int32 `json:"maxHops"`
-	// Excluded has the names and patterns that connectors on the path keep from a wildcard, sorted.
+	// Excluded lists, sorted, the names and patterns that the path's connectors exclude.
 	Excluded []string `json:"excluded,omitempty"`
 }
 
@@ -57,8 +57,8 @@ func MaxHopsOf(messageTTL int32) int32 {
 	return messageTTL - 1
 }
 
-// Replaces reports whether p leads to the same broker as other, and passes every message and
-// advisory that other passes, even if further links are put before them. Neither may be empty.
+// Replaces reports whether p makes other redundant: p leads to the same broker and passes every
+// message and advisory that other passes, even if both are extended. Neither path may be empty.
 func (p DemandPath) Replaces(other DemandPath) bool {
 	excludesMore := func(name string) bool {
 		_, found := slices.BinarySearch(other.Excluded, name)
@@ -81,8 +81,8 @@ func (p DemandPath) Equal(other DemandPath) bool {
 		slices.Equal(p.Excluded, other.Excluded)
 }
 
-// Paths is the text of a subscription's DemandPaths. The empty text stands for the subscription's
-// own broker path, limited only by its own messageTTL.
+// Paths is the encoded list of a subscription's DemandPaths. The empty text stands for the
+// subscription's own broker path, limited only by its own messageTTL.
 type Paths string
 
 // JoinPaths encodes paths, of which there may be none.

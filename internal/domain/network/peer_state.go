@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// PeerState says whether a broker counts on a peer. Package broker/network/peers alone decides
-// that.
+// PeerState says whether a peer is connected, expected back or retired. Only package
+// broker/network/peers sets it.
 type PeerState string
 
 // The states of a peer.
@@ -16,8 +16,8 @@ const (
 	// such as ActiveMQ.
 	PeerUnknown PeerState = ""
 	PeerLinked  PeerState = "linked"
-	PeerAway    PeerState = "away"    // it has no link, and is expected back
-	PeerRetired PeerState = "retired" // nothing waits for it, unless a link opens again
+	PeerAway    PeerState = "away"    // the peer has no link, and is expected back
+	PeerRetired PeerState = "retired" // nothing waits for the peer, unless a link opens again
 )
 
 // RetireCause says why a peer is retired.
@@ -25,12 +25,12 @@ type RetireCause string
 
 // The causes.
 const (
-	// Removed means that an operator has retired it on some broker, or that it has handed over.
+	// Removed means that an operator has retired the peer on some broker, or run hopwire hand-over.
 	Removed RetireCause = "removed"
-	// Replaced means that a trusted broker with another id, and so another store, has taken its name.
+	// Replaced means that a trusted broker with another id, and so another store, has the peer's name.
 	Replaced RetireCause = "replaced"
-	// LongAway means that it has been away for 30 days. Only a clock says that it will not return, so
-	// this cause must delete no message, and override no timeout that a user has set.
+	// LongAway means that the peer has been away for 30 days. It may still return, so this cause must
+	// delete no message, and override no timeout that a user has set.
 	LongAway RetireCause = "longAway"
 )
 
@@ -52,11 +52,11 @@ type KnownPeer struct {
 	ID    message.BrokerID
 	Name  string
 	State PeerState
-	Cause RetireCause // set if it is retired
-	// AwaySince is when its last link ended at the latest. It is zero unless the peer is away.
+	Cause RetireCause // set if the peer is retired
+	// AwaySince is the latest time at which the peer's last link may have ended; zero unless PeerAway.
 	AwaySince time.Time
-	// EmptiedAt is when a broker with a store that was never seen before took its name. It is zero
-	// unless the Cause is Replaced, and after a restart.
+	// EmptiedAt is when a broker with a previously unknown store took the peer's name. It is zero
+	// unless Cause is Replaced, and is not kept across a restart.
 	EmptiedAt time.Time
 }
 

@@ -14,17 +14,17 @@ import (
 // message.
 const AgeLevel = 5
 
-// Publication says when a stored topic message was published, and which subscribers were known. The
-// brokers on its path need that to serve the durable subscribers which its origin did not know.
+// Publication says when a stored topic message was published, and which subscribers were known.
+// Brokers on the message's path use it to serve durable subscribers that the origin did not know.
 //
-// It is the last entry of the cluster field, and is lost when the targets are changed.
+// It is the last entry of the message's cluster field, and is lost when the targets are changed.
 type Publication struct {
-	// Time is the age of the message on a link. In a network durable it is the time of the
-	// publication, on the monotonic clock of the run that stored it. It may make the message younger
-	// than it is, but never older. It is kept in whole milliseconds.
+	// Time is the message's age while it crosses a link. In a network durable it is the time of
+	// publication, on the monotonic clock of the process that stored the message. Errors can only make
+	// the message seem younger, never older. Time is kept in whole milliseconds.
 	Time time.Duration
-	// Known has the brokers with durable subscribers that were known on the message's way, so that
-	// each has a copy unless a connector forbids it. If it is empty, that holds for all brokers.
+	// Known lists the brokers whose durable subscribers were known along the message's path. Each of
+	// them receives a copy unless a connector forbids it. The empty set stands for all brokers.
 	Known BrokerSet
 }
 
@@ -50,7 +50,7 @@ func HasPublication(m *message.Message) bool {
 	return isPublication(m.Extra.Cluster[len(m.Extra.Cluster)-1])
 }
 
-// Send adds the publication to a message that is about to cross a link, and must not be shared.
+// Send adds the publication to a message that is about to cross a link. m must not be shared.
 func (p Publication) Send(m *message.Message) { p.addTo(m, agePrefix) }
 
 // Store adds the publication to a message for a network durable. The message must not be shared.
@@ -105,7 +105,7 @@ func HashOf(id message.BrokerID) (hash BrokerHash) {
 	for i := range len(id) {
 		sum = (sum ^ uint64(id[i])) * prime
 	}
-	sum *= prime // the zero byte, which carries the id's last byte further into the upper bits
+	sum *= prime // hashes an appended zero byte, so that the id's last byte affects the upper bits
 	upper := [6]byte{byte(sum >> 56), byte(sum >> 48), byte(sum >> 40), byte(sum >> 32),
 		byte(sum >> 24), byte(sum >> 16)}
 	base64.RawURLEncoding.Encode(hash[:], upper[:])

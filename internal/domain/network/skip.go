@@ -11,10 +11,9 @@ const (
 	skipAnswerFormat = level3Prefix + "skip %d %s"
 )
 
-// SkipQuery asks whether a network durable subscription may drop the messages that it has held back
-// because no advertised selector matches them. The peer sends its answer after all advisories that
-// it had published when it read the query, so the sender then knows every selector that could match
-// those messages.
+// SkipQuery asks whether a network durable may drop the messages that it has held back because no
+// advertised selector matches them. The peer sends its answer after all advisories that it had
+// published when it read the query, so the asker then knows every selector that could match.
 //
 //	hopwire/3 skip? 7
 //	"prices.eu"

@@ -9,9 +9,9 @@ import (
 // Subscription is a network subscription: a consumer on the local broker whose deliveries cross a
 // bridge.
 type Subscription struct {
-	Info   *message.ConsumerInfo // NetworkSubscription is set
+	Info   *message.ConsumerInfo // its NetworkSubscription flag is set
 	Peer   message.BrokerID      // where the deliveries go
-	Filter Filter                // consulted for every message, before the window is charged
+	Filter Filter                // consulted for every message, before the message takes window space
 	Sink   Sink
 	// RemoteDemand is advertised to Hopwire peers.
 	RemoteDemand
@@ -24,16 +24,16 @@ type Subscription struct {
 	// Hopwire means that the peer is a Hopwire broker, which can be queried after a crash. For that,
 	// the broker keeps a durable high-water mark above every sequence that it delivers here.
 	Hopwire bool
-	// SeveralQueues marks a wildcard's subscription to a Hopwire peer. Each of its queues may use a
-	// part of the window even while that is full.
+	// SeveralQueues marks a wildcard subscription to a Hopwire peer. Each matching queue may have a
+	// few messages in flight even while the subscription's window is full.
 	SeveralQueues bool
 	// As is the local user whose permissions limit the deliveries; nil means no limit.
 	As *message.Principal
 	// Durable, if not nil, makes this the consumer of the network durable that Info names, and
 	// supplies its metadata.
 	Durable *DurableMetadata
-	// Successor, if not 0, makes this the consumer of the unused durable subscription that Info names.
-	// Its messages go only to the subscription with this number on another broker.
+	// Successor, if not 0, makes this the consumer of the inactive durable subscription that Info
+	// names. Its messages move to the durable subscription with this number on another broker.
 	Successor int64
 	// Static means that the subscription comes from the configuration and not from consumers.
 	Static bool
@@ -45,14 +45,14 @@ type Subscription struct {
 	// Renewed means that the subscription replaces one for the same consumers, which have therefore
 	// already had their subscription recovery.
 	Renewed bool
-	// Unrestricted means that the subscription is a route, and that its connector neither adds to the
-	// peer's demand nor leaves any out. Any other such connector to the peer has the same route.
+	// Unrestricted means that the subscription is a route, and that its connector follows exactly the
+	// peer's demand. Any other connector that does so has the same route to this peer.
 	Unrestricted bool
 	// InDoubtTimeout, if not 0, is stored by the broker for its next start. It is set when no
 	// configured connector would supply the value.
 	InDoubtTimeout time.Duration
-	// Run is the peer's run id, or a value that no broker uses if another run of the peer may hold
-	// unsettled messages. 0 means unknown.
+	// Run identifies the peer's current process. It is SeveralRuns if an earlier process of the peer
+	// may hold unsettled messages, and 0 if it is unknown.
 	Run int64
 }
 
@@ -72,14 +72,14 @@ type Sink interface {
 
 // Closer is an optional interface of a Sink. The broker calls Closed when it closes the
 // subscription on its own initiative, so that the sink can settle the deliveries that must not
-// simply return. The subscription then ends as with Unsubscribe.
+// simply be requeued. The subscription then ends as with Unsubscribe.
 type Closer interface {
 	Closed(reason string)
 }
 
 // Congestible is an optional interface of a Sink that knows whether its peer keeps up.
 type Congestible interface {
-	// Congestion returns how the peer treats the persistent or the other messages of a queue.
+	// Congestion returns whether the peer accepts a queue's persistent or non-persistent messages.
 	Congestion(queue message.Destination, persistent bool) Congestion
 }
 
@@ -92,7 +92,7 @@ const (
 	// Overdue means that a message has been unconfirmed for seconds. The link or the peer may only be
 	// slow.
 	Overdue
-	// Blocked means that the peer had no space for messages, which have been taken back.
+	// Blocked means that the peer had no space for some messages, and this broker has requeued them.
 	Blocked
 	// DueForProbe is Blocked, but the next message may cross to test whether the peer has space again.
 	DueForProbe
@@ -100,9 +100,9 @@ const (
 
 // Namer is an optional interface of a Sink that knows its consumers' destinations.
 type Namer interface {
-	// Named reports whether a consumer subscribed to exactly the subscription's destination. Otherwise
-	// the destination comes from a connector's lists or from narrowing a pattern. The subscription is
-	// woken when Named becomes true.
+	// Named reports whether a remote consumer has subscribed to exactly the subscription's
+	// destination, rather than the bridge deriving it from a connector's lists or a wider pattern. The
+	// subscription is woken when Named becomes true.
 	Named() bool
 }
 
@@ -122,13 +122,14 @@ type Skipper interface {
 
 // ConsumerSet is an optional interface of a Sink that knows its consumers' ids.
 type ConsumerSet interface {
-	// All reports whether every remote consumer matches. If so, the next new consumer causes a rescan.
+	// All reports whether match is true for every remote consumer. If so, the queue is dispatched
+	// again when the next remote consumer opens.
 	All(match func(message.ConsumerID) bool) bool
 }
 
-// Remarker is an optional interface of a Sink. Remark returns a sentence for operators about the
-// reason why messages are waiting or in flight, or "". If the sentence ends with an instruction,
-// fix repeats that. p is the destination's policy.
+// Remarker is an optional interface of a Sink. Remark returns a sentence for operators that
+// explains why messages are waiting or in flight, or "". If the sentence ends with an instruction,
+// fix is that instruction alone. p is the destination's policy.
 type Remarker interface {
 	Remark(r message.Reason, p Replay, now time.Duration) (remark, fix string)
 }
@@ -140,10 +141,10 @@ type Delivery struct {
 	Message    *message.Message // shared: Clone before changing
 	Redelivery int32
 	Topic      bool
-	// Publication is that of a message in a network durable, in the form for a link. It is zero if the
-	// message has none.
+	// Publication has the age and the known subscribers of a message from a network durable. It is
+	// zero if none was stored with the message.
 	Publication Publication
-	// ToSpoke is set with Publication if the peer has said that it has no other peer.
+	// ToSpoke means that the peer is a spoke. It matters only if Publication is set.
 	ToSpoke bool
 }
 
@@ -151,9 +152,9 @@ type Delivery struct {
 // bridge's state; their one side effect is that they may request a keep-alive.
 type Filter interface {
 	// Gate is called once per loop iteration, before any message is examined. A refusal excludes the
-	// whole subscription from dispatch until its retry trigger fires.
+	// whole subscription from dispatch until the event or time that the Decision names.
 	Gate(now time.Duration) message.Decision
-	// Decide decides for one message.
+	// Decide returns whether one message may cross now.
 	Decide(c Candidate) message.Decision
 	// Took reports that a message of dest was handed to the sink, for rate limits. p is the
 	// destination's policy.
@@ -166,29 +167,29 @@ type SelectiveFilter interface {
 	Lookup() message.Lookup
 }
 
-// SuppressingFilter is a Filter whose subscription may suppress other paths to its consumers.
+// SuppressingFilter is a Filter whose subscription may keep redundant paths to its consumers shut.
 type SuppressingFilter interface {
-	// NoteStranded says that a message which no local consumer wants may not take this path.
+	// NoteStranded says that the filter has refused a message that no local consumer wants either.
 	NoteStranded()
 }
 
 // Candidate is one queue entry as a Filter sees it.
 type Candidate interface {
 	Message() *message.Message
-	// Arrived is when the message reached this broker, on the monotonic clock. For messages older than
-	// the process it is negative, clamped so that delays restart at most at their full length.
+	// Arrived is when the message reached this broker, on the monotonic clock. It is negative for a
+	// message from before the broker's start, and never makes a delay longer than its full length.
 	Arrived() time.Duration
 	Now() time.Duration
 	// LocalConsumer reports whether the destination has a consumer that is neither a network
 	// subscription nor a browser. With matching set, the consumer's selector must also match.
 	LocalConsumer(matching bool) bool
-	// Underway reports whether the message is being routed to another broker's consumers, so that it
-	// may return to a visited broker if its route does.
+	// Underway reports whether the message is being routed to another broker's consumers. Such a
+	// message may return to a broker that it has visited, if its route leads there.
 	Underway() bool
-	// OriginReaches reports whether a queue's message may cross a link whatever hops it has made: no
-	// local consumer wants it, and its origin could have sent it to the peer's consumers. With
-	// isSuccessor, the peer has replaced the origin, so the crossing is a replay, and the local
-	// consumers are not considered.
+	// OriginReaches reports whether a queue's message may cross link c despite its TTL, because no
+	// local consumer wants it and its origin could have sent it to the peer's consumers directly.
+	// isSuccessor means that the peer has replaced the origin. The crossing then counts as a replay,
+	// and the local consumers are not considered.
 	OriginReaches(c *Channel) (reaches, isSuccessor bool)
 	// Replay returns the replay and rate settings of the destination's policy.
 	Replay() Replay
@@ -199,11 +200,11 @@ type Settlement uint8
 
 // The settlements.
 const (
-	Acked       Settlement = iota // the peer has it: remove it
-	Returned                      // it never arrived: put it back, redelivery count unchanged
-	Redelivered                   // it may have arrived: put it back, marked as redelivered
+	Acked       Settlement = iota // the peer has the message: remove it
+	Returned                      // the message never arrived: requeue it unchanged
+	Redelivered                   // it may have arrived: requeue it with the redelivered flag
 	InDoubt                       // it may have arrived: hold it until the peer answers a query
-	Poisoned                      // it cannot be forwarded: dead-letter it
+	Poisoned                      // the message cannot be forwarded: dead-letter it
 	Skipped                       // no subscriber selects it: remove it from its network durable
 )
 
@@ -211,14 +212,14 @@ const (
 type Peer struct {
 	ID      message.BrokerID
 	Name    string
-	Hopwire bool // it acknowledges by queue entry and can be queried
+	Hopwire bool // the peer is Hopwire, and can be queried about messages in doubt
 	// Prefetch is how many messages the peer may have in flight per destination; 0 means unknown.
 	Prefetch int
 	// PerConsumer means that Prefetch applies to each local consumer separately.
 	PerConsumer bool
 	// Forces means that the peer also keeps network durables for non-durable consumers (forceDurable).
 	Forces bool
-	// OneHop means a Hopwire peer whose consumerTTL is 1; see Subscription.OneHop.
+	// OneHop means a Hopwire peer whose consumerTTL is 1, which acts only on this broker's consumers.
 	OneHop bool
 	// As is the local user whose permissions limit the peer's sends; nil means no limit.
 	As *message.Principal
@@ -235,7 +236,7 @@ type Event struct {
 	Duplex          bool // the peer also forwards over the link
 	RemoteIP        string
 	Temps           bool             // the link learns of the peer's temporary destinations
-	Failed          *message.Message // set for a ForwardFailure, which uses Peer but not Started
+	Failed          *message.Message // the message that could not be forwarded; Started is then unused
 	Cause           string
 }
 
@@ -247,10 +248,10 @@ type Replay struct {
 	Delay           time.Duration // replayDelay; 0 is none
 	RateLimit       int           // rateLimit: deliveries per RateDuration; 0 is no limit
 	RateDuration    time.Duration // rateDuration
-	// Awaited is not an option of the policy. It says that a consumer waits for this Candidate, so its
-	// return is not slowed down like that of a message which nobody takes.
+	// Awaited is not an option of the policy. It says that a remote consumer waits for the message,
+	// which therefore skips the delay that otherwise grows with each return to a broker.
 	Awaited bool
-	// OwnerHasLeft is not an option either. It says that the Candidate is a reply whose requester has
-	// been connected to this broker.
+	// OwnerHasLeft is not an option of the policy. It says that the message is for a temporary
+	// destination whose owner has had a connection to this broker that has ended.
 	OwnerHasLeft bool
 }

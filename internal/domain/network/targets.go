@@ -15,7 +15,7 @@ const (
 	TransitOnly message.BrokerID = "<passing"
 	// AllBrokers stands for every broker with durable subscribers that the message has not visited.
 	AllBrokers message.BrokerID = "<everybody"
-	// Relayed replaces targets that have been handled. It is never sent.
+	// Relayed replaces a message's targets once this broker has passed it on. It is never sent.
 	Relayed message.BrokerID = "<relayed"
 	// storedMarker begins the targets that a network durable stores with a message. It is never sent.
 	storedMarker message.BrokerID = "<consigned"
@@ -24,12 +24,12 @@ const (
 // beyondPrefix begins the id that Beyond returns.
 const beyondPrefix = "<brokers beyond "
 
-// Beyond returns the pseudo broker that a hub's summary routes lead to. As a target, it stands for
-// the brokers that the hub has routes to.
+// Beyond returns a pseudo broker id that stands for all brokers that a hub has routes to. The hub
+// advertises one summary route to this id, and a spoke uses the id as a target.
 func Beyond(hub message.BrokerID) message.BrokerID { return beyondPrefix + hub + ">" }
 
-// HasBeyond reports whether the targets of a topic message leave the choice to its receiver. That
-// need not be the hub that they name, because a backlog can outlast its hub.
+// HasBeyond reports whether a topic message's targets include a result of Beyond, so that the
+// receiver chooses the brokers. The receiver may be another hub, if the message waited that long.
 func HasBeyond(targets []message.BrokerID) bool { return slices.ContainsFunc(targets, IsBeyond) }
 
 // IsBeyond reports whether an id is a result of Beyond.
@@ -38,9 +38,9 @@ func IsBeyond(id message.BrokerID) bool { return strings.HasPrefix(string(id), b
 // shortcutPrefix begins the marker that Shortcut returns.
 const shortcutPrefix = "<shortcut "
 
-// Shortcut returns the first target of a topic message that the peer has already received over a
-// path of the given length. This copy took a shorter path, and is meant for the brokers that the
-// first could not reach within its TTL.
+// Shortcut returns a marker that goes first among the targets of a topic message's second copy. The
+// peer has already received the first copy, over a path of the given length. The second copy took a
+// shorter path, and is meant for the brokers that the first could not reach within its TTL.
 func Shortcut(hops int) message.BrokerID {
 	return message.BrokerID(shortcutPrefix + strconv.Itoa(hops))
 }
@@ -108,32 +108,32 @@ type Addresser interface {
 // put a copy into a queue, and that bridges carry that copy to the queue's consumers. Feeding the
 // queue again would duplicate the message.
 type FedQueue struct {
-	// Queue is a topic if the copy is that of a mirror, or of a composite with a topic as its target.
+	// Queue received the copy. It can be a topic, for a mirrored queue or a composite destination.
 	Queue message.Destination
 	Reach Reach
-	// Detour is how many more hops that copy has made than this message, which is its Shortcut.
+	// Detour is how many more hops the queue's copy has made than this message, which took a Shortcut.
 	Detour int
-	// Linked has the brokers to which the one that made the copy has links of its own that carry it.
-	// The copy reaches their consumers, whatever Reach says. It is sent from RoamingLevel on.
+	// Linked lists the direct peers to which the broker that fed Queue forwards that queue. The
+	// queue's copy reaches their consumers, whatever Reach says. Linked is sent from RoamingLevel on.
 	Linked BrokerSet
 }
 
-// CopiedOnTheWay is an entry among the fed queues of a topic's copy that was not made on the
-// message's origin. Other brokers may have made the same copy. The entry names no queue, and stays
-// on the broker that has made the copy.
+// CopiedOnTheWay is a marker among a message's fed queues, and names no real queue. It says that
+// this broker, not the origin, copied the message from a topic, so other brokers may have made the
+// same copy. The marker is never sent to a peer.
 var CopiedOnTheWay = FedQueue{Queue: message.Destination{Kind: message.Queue, Name: ">"}}
 
-// Covers reports whether the copy reaches the consumers behind a subscription.
+// Covers reports whether the copy in f.Queue reaches the consumers behind a subscription.
 func (f FedQueue) Covers(s *Subscription) bool {
 	return f.Reach.Covers(s) || f.Linked.Has(HashOf(s.Info.BrokerPath[0]))
 }
 
-// Reach is the number of hops beyond a broker within which a copy reaches consumers.
+// Reach is how many hops from a broker the copy in a FedQueue can travel to a consumer.
 type Reach int
 
 // The reaches that are not a number of hops.
 const (
-	Nowhere  Reach = -1 // not even on the broker itself
+	Nowhere  Reach = -1 // the copy reaches no consumer, not even on the broker itself
 	ByRoutes Reach = -2 // as far as routes lead
 	Anywhere Reach = -3
 )
@@ -213,7 +213,7 @@ func FedQueues(m *message.Message) (all []FedQueue) {
 		if len(linked)%brokerHashBytes != 0 {
 			linked = ""
 		}
-		detour, _ := strconv.ParseUint(more, 10, 15) // as in ShortcutOf
+		detour, _ := strconv.ParseUint(more, 10, 15) // 0 if invalid, the maximum if too large
 		if n, err := strconv.Atoi(number); err == nil && name != "" {
 			all = append(all, FedQueue{Queue: to, Reach: Reach(n), Detour: int(detour),
 				Linked: BrokerSet(linked)})
@@ -267,8 +267,8 @@ func ClearFedQueues(m *message.Message) {
 	}
 }
 
-// sentPrefix begins the time that SetSentAt puts before the fed queues. Releases up to 0.6.0 take
-// the entry for an invalid fed queue, which they skip and hide from their clients.
+// sentPrefix begins the cluster entry that SetSentAt puts before the fed queues. Releases up to
+// 0.6.0 treat the entry as an invalid fed queue, which they skip and hide from their clients.
 const sentPrefix = fedPrefix + "sent="
 
 // SentAt returns a message's timestamp, or else the time from SetSentAt, or else 0.
