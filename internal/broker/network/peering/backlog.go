@@ -12,13 +12,13 @@ import (
 
 // Exit identifies one of this broker's bridges to Backlogs.
 type Exit struct {
-	// ClientID is that of the bridge's subscriptions on this broker, and Peer is its peer. Both are
-	// "" if it has not been connected since the start.
+	// ClientID is the client id of the bridge's subscriptions on this broker. ClientID and Peer are ""
+	// if the bridge has not been connected since this broker started.
 	ClientID  string
 	Peer      message.BrokerID
 	Connector string
 	Down      bool
-	Static    []message.Destination // its staticallyIncludedDestinations
+	Static    []message.Destination // the connector's staticallyIncludedDestinations
 }
 
 // Backlog is the messages that wait for a bridge or for its peer's confirmation.
@@ -36,19 +36,19 @@ type BacklogCount struct {
 	of         []Backlog
 	byClientID map[string]int
 	byPeer     map[message.BrokerID]int
-	unlinked   map[string]int // by connector: those that have never been connected
-	static     []int          // those that are down and have a static list
+	unlinked   map[string]int // indexes of the exits that never connected, by connector
+	static     []int          // indexes of the exits that are down and have a Static list
 	exits      []Exit
-	counted    []*dest.Destination // the queue whose pending messages each has counted last
-	examined   int                 // see Add
+	counted    []*dest.Destination // for each exit, the last queue whose pending messages it counted
+	examined   int                 // the messages in flight that the current Add has examined
 }
 
 // Backlogs returns the backlog of each bridge. It examines each destination once, and of its
 // messages only those in flight and the first pending one.
 //
-// The pending messages of a queue count for a connected bridge unless it refuses the first for a
-// reason other than capacity or the peer's refusal. For a bridge that is down they count if nobody
-// subscribes to the queue, and the bridge was the last to do so or lists the queue statically.
+// The pending messages of a queue count for a connected bridge, unless the bridge refuses the first
+// message for a reason that isDelay does not list. They count for a bridge that is down if nobody
+// subscribes to the queue, and the bridge was its last bridge or includes it statically.
 func (p *Peering) Backlogs(exits []Exit) []Backlog {
 	if len(exits) == 0 {
 		return nil
@@ -60,7 +60,7 @@ func (p *Peering) Backlogs(exits []Exit) []Backlog {
 	return b.Result()
 }
 
-// CountBacklogs begins what Backlogs does at once.
+// CountBacklogs begins an incremental Backlogs. Call Add for each destination, and then Result.
 func (p *Peering) CountBacklogs(exits []Exit) *BacklogCount {
 	b := &BacklogCount{p: p, now: p.rt.Mono(), exits: exits, of: make([]Backlog, len(exits)),
 		counted: make([]*dest.Destination, len(exits)), byClientID: map[string]int{},
@@ -145,7 +145,7 @@ func (b *BacklogCount) addPending(i int, d *dest.Destination) {
 	}
 	b.counted[i] = d
 	arrived := b.now
-	if d.Counts.Enqueued < d.Queue.Pending() { // some are from before the start
+	if d.Counts.Enqueued < d.Queue.Pending() { // some messages are from before the broker's start
 		arrived = b.p.rt.Started
 	}
 	d.Queue.Oldest(1, func(e *queue.Entry) { arrived = min(arrived, e.Arrived) })
@@ -228,7 +228,7 @@ func (b *BacklogCount) addSubscribed(d *dest.Destination) {
 	})
 }
 
-// isDelay reports whether a bridge takes a message as soon as it can.
+// isDelay reports whether a bridge's decision accepts a message, or refuses it only for now.
 func isDelay(v message.Decision) bool {
 	switch v.Reason {
 	case message.RemoteWindowFull, message.RemoteSilent, message.RemoteDenied, message.LinkFull,

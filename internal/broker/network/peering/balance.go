@@ -19,9 +19,9 @@ import (
 // remote consumers advertise. After that, it is the free capacity in their broker's last report,
 // plus the messages that they will finish before the next report takes effect.
 //
-// Consumers that may live for one message need credit even without a competitor. Their broker
-// reports that they are in slow start (see package consumer). A pool that begins beside a backlog
-// assumes so until its first report, and has one credit for each consumer.
+// Consumers that may close after one message need credit even without a competitor. Their broker
+// reports that they are in slow start (see package consumer). A pool that is created while the
+// queue has messages assumes slow start until its first report, and has one credit per consumer.
 //
 // Credit only decides on which broker a message waits. A report replaces the credit instead of
 // adding to it, so errors do not accumulate. The sender repeats its query until the credit is
@@ -40,9 +40,9 @@ const (
 	// maxCreditTime limits the time for which credit must last, on a congested link.
 	maxCreditTime = 5 * time.Second
 	// slowStartCheck is how long after a change of its consumers a pool asks whether they are in slow
-	// start, even if it has nothing to forward. By then, an idle consumer that stays has left it.
+	// start, even if it has nothing to forward. By then, an idle consumer's slow start has ended.
 	slowStartCheck = 700 * time.Millisecond
-	// formerTime is how long an ended pool stays in destState.former.
+	// formerTime is how long a queue remembers a pool that has ended, in destState.former.
 	formerTime = 3 * consumer.Gap
 	// spareCredit lets one message wait on the remote broker, beyond its consumers' prefetch.
 	spareCredit = 1
@@ -55,24 +55,24 @@ type creditPool struct {
 	dest   *dest.Destination
 	broker message.BrokerID
 	subs   []poolMember
-	via    *network.Subscription // the one with the shortest path
+	via    *network.Subscription // the subscription with the shortest path, which carries queries
 	since  time.Duration         // when the first subscription joined
 
 	// The small fields are together, because a link has a pool for each queue.
-	rule      network.ReturnRule // from the last idle report
-	noReturn  bool               // it forbade replay; unlike rule, this outlasts new consumers
-	contested bool               // see destState.findRivals
-	slowStart bool               // all its consumers are in slow start
-	checking  bool               // see checkSlowStartLater
-	changed   bool               // its consumers have changed again since
-	querying  bool               // a query is scheduled or unanswered
-	scheduled bool               // it is not sent yet
-	swept     bool               // the query of a hub's sweep is unanswered
-	hidesLoad bool               // see network.CapacityReport.HidesLoad
-	isSettled bool               // see setCredit
-	consumers int32              // the number that the subscriptions advertise
+	rule      network.ReturnRule // the return rule in the last idle report
+	noReturn  bool               // the last known rule forbade returns; outlasts new consumers
+	contested bool               // local consumers or another pool compete for the messages
+	slowStart bool               // all consumers of the pool are in slow start
+	checking  bool               // the timer of checkSlowStartLater is running
+	changed   bool               // the consumers have changed again since that timer started
+	querying  bool               // a capacity query is scheduled or unanswered
+	scheduled bool               // a capacity query is scheduled, but not sent yet
+	swept     bool               // a hub's query for idle consumers (beginSweep) is unanswered
+	hidesLoad bool               // the reported load omits messages acknowledged on delivery
+	isSettled bool               // the last report only confirmed unused credit, so queries pause
+	consumers int32              // the number of consumers that the subscriptions advertise
 
-	prefetch int // the sum that the subscriptions advertise
+	prefetch int // the sum of the prefetch sizes that the subscriptions advertise
 	credit   int
 	granted  int // the credit after the last report
 
@@ -81,12 +81,12 @@ type creditPool struct {
 	trip  time.Duration // the last round-trip time
 
 	idleReport *idleState // nil unless forwarded messages wait for an idle report
-	idle       int32      // consumers that were idle at the last sweep, and have got nothing since
-	charged    int32      // counts all messages, and may wrap around
+	idle       int32      // idle consumers in the last sweep, less the messages sent since
+	charged    int32      // counts all messages forwarded through the pool; may wrap around
 
-	load remoteLoad // see prefer_local.go
+	load remoteLoad // the consumers' unfinished messages, for preferLocalConsumers
 
-	lastGrouped *message.MessageID // the last message of a group, or nil; see older_groups.go
+	lastGrouped *message.MessageID // of the last forwarded message with a JMSXGroupID, or nil
 }
 
 type poolMember struct {
@@ -118,9 +118,9 @@ func (p *Peering) poolOf(d *dest.Destination, broker message.BrokerID) *creditPo
 			st.pools = map[message.BrokerID]*creditPool{}
 		}
 		s := &creditPool{p: p, dest: d, broker: broker, since: p.rt.Mono()}
-		st.churns = st.churns || st.former[broker] != nil // its last consumer there has only just left
-		// The consumers that a spoke's new queue hears of are not new. A summary route leads to a hub,
-		// which handles the slow starts on its spokes itself.
+		st.churns = st.churns || st.former[broker] != nil // that broker's last consumer has just left
+		// The consumers that a spoke learns of when it creates a queue are not new. A summary route leads
+		// to a hub, which handles the slow starts on its spokes itself.
 		isNew := !d.Queue.AwaitsRoutes() && !network.IsBeyond(broker)
 		if isNew {
 			s.slowStart = d.Queue.Len() > 0 || st.churns || p.consumers.TakesOneAtATime(d)
@@ -146,7 +146,7 @@ func (n *subscription) leavePool(c cursor) {
 	c.SetPacer(nil)
 }
 
-// endPool removes a pool. Its path is kept for a while, to recognize a successor.
+// endPool removes a pool. The queue remembers it for formerTime, to notice a quick new consumer.
 func (p *Peering) endPool(s *creditPool) {
 	st := p.state.Get(s.dest)
 	delete(st.pools, s.broker)
@@ -181,7 +181,7 @@ func (s *creditPool) updatePrefetch() {
 	} else {
 		s.credit += prefetch - s.prefetch
 	}
-	// A new link advertises its consumers one by one, which is no change.
+	// A new link advertises its existing consumers one by one, so a young pool skips the check.
 	if s.slowStart || s.p.rt.Mono()-s.since > slowStartCheck {
 		s.checkSlowStartLater()
 	}
@@ -234,7 +234,7 @@ func (s *creditPool) charge(e *queue.Entry) {
 	if s.hasIdleReport() {
 		s.useIdleReport(e)
 	} else {
-		// An unpaced pool is charged too, and no report resets it, so both numbers are bounded.
+		// An unpaced pool is charged too, and no report resets it, so credit and taken need bounds.
 		s.credit = max(s.credit-1, -network.MaxRoom)
 		s.taken = min(s.taken+1, network.MaxRoom)
 	}
@@ -254,9 +254,9 @@ func (s *creditPool) isInSlowStart() bool {
 // isPaced reports whether messages need credit.
 func (s *creditPool) isPaced() bool { return s.isContested() || s.isInSlowStart() }
 
-// checkSlowStartLater asks whether new consumers are in slow start, before a burst comes. Those
-// that stay must get their full share of it. Those that live for one message must not, although
-// they can overlap and so keep a pool alive.
+// checkSlowStartLater asks whether new consumers are in slow start, before a burst of messages
+// comes. Long-lived consumers must get their full share of the burst. Consumers that close after
+// one message must not, even if their lifetimes overlap and so keep the pool alive.
 func (s *creditPool) checkSlowStartLater() {
 	if s.checking || network.IsBeyond(s.broker) {
 		s.changed = true
@@ -288,7 +288,7 @@ func (s *creditPool) setSlowStart(on bool) {
 	}
 	st := s.p.state.Get(s.dest)
 	s.slowStart = on
-	if st.churns && !on { // see relieves
+	if st.churns && !on { // relieves may now allow messages that it has refused
 		for _, c := range s.dest.Queue.Cursors() {
 			if c.Pacer() != nil {
 				c.RescanFrom(0)
@@ -299,7 +299,7 @@ func (s *creditPool) setSlowStart(on bool) {
 	s.wake()
 }
 
-// update applies the changes of the queue's subscribers since the last call.
+// update reruns findRivals if the queue's subscribers have changed since the last call.
 func (st *destState) update(p *Peering, d *dest.Destination) {
 	if st.rivalsAt != d.Queue.Changes() {
 		st.rivalsAt = d.Queue.Changes()
@@ -311,8 +311,8 @@ func (st *destState) update(p *Peering, d *dest.Destination) {
 // findRivals decides which pools of a queue are contested, which means that a local consumer or
 // another broker's consumers compete for their messages. Consumers with different selectors are
 // assumed not to compete. No pool is contested if the queue has an exclusive consumer, or a bridge
-// that cannot be balanced, because that bridge would get every message that the others refuse.
-// expected is a closed consumer that stands for its successor, or nil.
+// without a pool, because that bridge would get every message that the pools refuse. expected, if
+// not nil, is a local consumer that has just closed and counts as if it were back.
 func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer) {
 	st.exclusive = false
 	st.summarized = false
@@ -349,7 +349,7 @@ func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer
 	st.balanced = balanced
 	for _, s := range st.pools {
 		s.contested = balanced && slices.ContainsFunc(s.subs, func(x poolMember) bool {
-			if x.sub.Selectors == noSelector { // it competes with every consumer
+			if x.sub.Selectors == noSelector { // a subscription without selectors competes with everyone
 				return all.besides(s.broker)
 			}
 			return bySelectors[noSelector].besides(s.broker) ||
@@ -380,15 +380,15 @@ func (s *creditPool) hasDetours() bool {
 }
 
 // relieves reports whether a route may forward a message that has reached its target broker,
-// although a local consumer wants it. That needs no idle report (share.go), which older peers do
-// not send, if the route's consumers joined while the message was already waiting. A message of a
-// group is never forwarded this way, because the later messages of its group will stay here.
+// although a local consumer wants it. If the route's consumers joined while the message was already
+// waiting, no idle report is needed; older peers send none. A message with a JMSXGroupID is never
+// forwarded this way, because the later messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	s := n.p.state.Get(d).pools[n.origin()]
 	if s == nil || e.Message.GroupID != "" {
 		return false
 	}
-	// Consumers that live for one message are always new, so they must ask by an idle report.
+	// Consumers that close after each message are always new, so they need an idle report.
 	alwaysNew := n.p.state.Get(d).churns && n.shares()
 	return !alwaysNew && e.Arrived < s.since && s.isContested()
 }
@@ -400,7 +400,7 @@ const (
 	noSelector network.Selectors = ""
 )
 
-// brokers records the first broker id that is added, and whether any other follows.
+// brokers is a minimal set of broker ids: it records the first id, and whether any other was added.
 type brokers struct {
 	first       message.BrokerID
 	any, others bool
@@ -439,7 +439,7 @@ func (s *creditPool) queryLater() {
 	s.querying = true
 	s.scheduled = true
 	s.p.rt.After(s.pause, func() {
-		if !s.scheduled { // see updatePrefetch
+		if !s.scheduled { // updatePrefetch has cancelled this query
 			return
 		}
 		s.scheduled = false
@@ -456,7 +456,7 @@ func (s *creditPool) query() {
 	if s.taken > 0 { // messages are flowing
 		s.pause = minQueryPause
 	}
-	s.taken = s.claims() // the query overtakes these, so its report will not count them
+	s.taken = s.claims() // the query overtakes claimed entries, so its report will not count them
 	s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
 		if len(s.subs) == 0 {
 			return
@@ -495,7 +495,7 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 	rate := float64(r.PerHour)
 	finished := int(rate * creditTime(usual).Hours())
 	credit := r.Room + finished - s.taken
-	if credit > 0 && s.slowStart { // the next step of the slow start may be near
+	if credit > 0 && s.slowStart { // slow start may soon allow the consumers more messages
 		s.pause = min(s.pause, minQueryPause)
 	}
 	if credit <= 0 && rate > 0 { // ask again well before the consumers have caught up
@@ -505,7 +505,7 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 	s.setCredit(credit)
 }
 
-// creditTime returns how long credit or an idle report must last; see onReport.
+// creditTime returns how long credit or an idle report must last: two round trips, plus slack.
 func creditTime(trip time.Duration) time.Duration { return min(2*trip+creditSlack, maxCreditTime) }
 
 // setCredit ends a query, and schedules the next at once if the credit is low (invariant 3). The

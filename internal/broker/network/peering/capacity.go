@@ -15,7 +15,7 @@ import (
 // no state for a peer apart from the queries in progress. See balance.go.
 
 const (
-	// A query waits up to settleSteps times settleStep for the messages that came before it.
+	// A query waits up to settleSteps times settleStep until earlier messages have been dispatched.
 	settleStep  = time.Millisecond
 	settleSteps = 25
 	// maxQueryHops stops a query that loops while routes change.
@@ -42,7 +42,7 @@ type sentQuery struct {
 	done    func(r network.CapacityReport, answered bool)
 }
 
-// ask completes a query and sends it to the pool's broker. It calls done exactly once.
+// ask sends a query about the pool's queue to the pool's broker. It calls done exactly once.
 func (s *creditPool) ask(q network.CapacityQuery,
 	done func(r network.CapacityReport, answered bool)) {
 	q.Broker = s.broker
@@ -123,8 +123,8 @@ func (p *Peering) capacity(from message.BrokerID, perms *access.Permissions,
 	})
 }
 
-// settled reports whether a queue has dispatched all it can, and has sent the messages that are
-// reserved for a broker. If a query overtook those messages, a later hop could count them again.
+// settled reports whether a queue has dispatched all it can, and has sent the entries claimed for
+// broker to. If a query overtook those entries, a later hop could count them again.
 func (p *Peering) settled(d *dest.Destination, to message.BrokerID) bool {
 	s := p.state.Get(d).pools[to]
 	reserved := s != nil && s.claims() > 0
@@ -162,7 +162,7 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 		waiting := s.waiting()
 		q.Hops++
 		s.ask(q, func(r network.CapacityReport, _ bool) {
-			// The messages that wait here will use that room first (invariant 4).
+			// The messages that wait on this broker will use the reported room first.
 			r.Room -= waiting
 			r.Load += waiting
 			r.Idle.Room -= waiting
@@ -173,7 +173,7 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	}
 }
 
-// hasRival reports whether a query comes from a broker whose own consumers take any message.
+// hasRival reports whether a query comes straight from a broker with a consumer without a selector.
 func (p *Peering) hasRival(d *dest.Destination, from message.BrokerID,
 	q network.CapacityQuery) bool {
 	s := p.state.Get(d).pools[from]
@@ -181,9 +181,9 @@ func (p *Peering) hasRival(d *dest.Destination, from message.BrokerID,
 	return q.Hops == 0 && s != nil && slices.ContainsFunc(s.subs, takesAll)
 }
 
-// capacityOf returns what a consumer can take from a broker. If that broker has a rival consumer,
-// it is not asked for Capacity.ForJob, because a job that ends at a pause leaves no message stuck
-// there.
+// capacityOf returns what a consumer can take from the querying broker. The room that slow start
+// grants in case the consumer is a batch job (ForJob) is left out if hasRival is set: that broker's
+// own consumer then takes the messages that such a job leaves when it ends.
 func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capacity {
 	k := c.Capacity(d)
 	if hasRival && k.ForJob > 0 {
@@ -194,13 +194,13 @@ func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capaci
 	return k
 }
 
-// localCapacity returns the room and the rate of a queue's local consumers. Between two consumers
-// there is no room, and the next consumer will be in slow start.
+// localCapacity returns the room and the rate of a queue's local consumers. A queue without
+// consumers reports no room, and slow start for its next consumer.
 //
 // Pending messages normally reduce the room. But a consumer may be starved, because its selector or
-// the message groups exclude all of them, and they must not block the messages that it could take.
-// They are then added to the room instead, which doubles the room with each report until the
-// consumer has work.
+// the message groups exclude all pending messages. These must not block the messages that the
+// consumer could take. They are then added to the room instead, which doubles the room with each
+// report until the consumer has work.
 func (p *Peering) localCapacity(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
 	starved := false
 	var spare, excess int
@@ -215,8 +215,8 @@ func (p *Peering) localCapacity(d *dest.Destination, hasRival bool) (r network.C
 		r.HidesLoad = r.HidesLoad || c.Info().AckedOnDelivery
 		starved = starved || k.Starved
 	}
-	// The room for a busy consumer's spare message is left out. That message would go into the
-	// prefetch of another consumer, and be asked for again with each report.
+	// Leave out the spare room of consumers that have exceeded their slow start. A spare message would
+	// go into another consumer's prefetch, and so be requested again with each report.
 	r.Room -= min(spare, excess)
 	r.Load = heldBy(d)
 	r.HasLoad = true
@@ -229,11 +229,11 @@ func (p *Peering) localCapacity(d *dest.Destination, hasRival bool) (r network.C
 	return r
 }
 
-// summaryCapacity returns the room of a summary route: the credit of all routes, less the messages
-// that wait for it.
+// summaryCapacity returns the room of a summary route: the credit of all the hub's pools, less the
+// queue's pending messages.
 func (p *Peering) summaryCapacity(d *dest.Destination) (r network.CapacityReport) {
 	for _, s := range p.state.Get(d).pools {
-		if !s.isPaced() { // it takes any number of messages, and its credit means nothing
+		if !s.isPaced() { // an unpaced pool takes any number of messages, whatever its credit
 			return network.CapacityReport{Room: blindRoom}
 		}
 		r.Room += max(0, s.credit)
@@ -258,7 +258,7 @@ func (s *creditPool) waiting() int {
 // consumers. On links without routing, messages in transit to other brokers wait in the same queue,
 // so the total is divided among the brokers that wait for it.
 func (p *Peering) pendingPerBroker(d *dest.Destination) int {
-	parts := min(1, len(d.Consumers)) // the local consumers are one part
+	parts := min(1, len(d.Consumers)) // all local consumers together count as one broker
 	for _, s := range p.state.Get(d).pools {
 		if !s.subs[0].sub.Routed && s.isPaced() && s.credit <= 0 {
 			parts++

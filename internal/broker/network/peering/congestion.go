@@ -17,17 +17,17 @@ import (
 // A message that no rival wants crosses as usual. So does every message of an exclusive consumer,
 // or of a group that has an owner: they must wait for that consumer wherever they are.
 
-// rivalCheck is how soon a bridge is offered a message again that it has left to a rival. The rival
-// may have become busy before it took the message.
+// rivalCheck is how soon a congested bridge reconsiders a message that it has left to another
+// subscriber. That subscriber may have become busy before it took the message.
 const rivalCheck = time.Second
 
-// rivalry describes the best rival that wants an entry.
+// rivalry says whether a subscriber other than the congested bridge wants an entry, and has room.
 type rivalry uint8
 
 const (
 	noRival rivalry = iota
 	busyRival
-	freeRival // it has room now
+	freeRival // another subscriber wants the entry and has room now
 )
 
 func (n *subscription) congestion(d *dest.Destination, m *message.Message) network.Congestion {
@@ -37,23 +37,24 @@ func (n *subscription) congestion(d *dest.Destination, m *message.Message) netwo
 	return n.congestible.Congestion(d.Name, m.Persistent)
 }
 
-// yields reports whether the subscription leaves an entry, which it could take, to a rival.
+// yields reports whether the subscription's peer is congested, and another subscriber should take
+// an entry instead.
 func (n *subscription) yields(d *dest.Destination, e *queue.Entry, now time.Duration) bool {
 	congestion := n.congestion(d, e.Message)
 	switch {
 	case congestion == network.Uncongested:
 		return false
 	case e.Message.GroupID != "":
-		// The message of a group is never used as a probe, because it cannot be taken back. A claimed
-		// entry has already given its group an owner.
+		// A message with a JMSXGroupID never tests whether a full peer has space again, because it cannot
+		// be taken back. A claimed entry has already given its group an owner.
 		return !e.Held() && n.startsGroup(d, e) && n.bestRival(d, e, now) == freeRival
 	case congestion == network.DueForProbe:
 		return false
 	}
 	rival := n.bestRival(d, e, now)
-	// The first few of the messages that were taken back make a rival busy, and the rest must not
-	// return to the peer. Beyond a window of them, the subscription takes its share again. It would
-	// otherwise read a whole backlog from the store, only to refuse it.
+	// The first messages that were taken back from a full peer make a rival busy, and the rest must
+	// not return to the peer. If much more than a window is pending, the subscription forwards again.
+	// It would otherwise read a whole backlog from the store, only to refuse each message.
 	mayBeTakenBack := congestion == network.Blocked &&
 		d.Queue.Pending() <= int64(n.window()+deepBacklog)
 	return rival == freeRival || (rival == busyRival && mayBeTakenBack)
@@ -77,7 +78,7 @@ func (n *subscription) bestRival(d *dest.Destination, e *queue.Entry, now time.D
 		hasAsked := false
 		switch x := c.Sub.(type) {
 		case dest.Consumer:
-			hasAsked = e.Held() && x.Capacity(d).Asked // it has no room between its pulls
+			hasAsked = e.Held() && x.Capacity(d).Asked // a pulling consumer has no room between its pulls
 		case *subscription:
 			if !n.mayYieldTo(x, d, e) {
 				continue
@@ -100,14 +101,14 @@ func (n *subscription) bestRival(d *dest.Destination, e *queue.Entry, now time.D
 func (n *subscription) mayYieldTo(other *subscription, d *dest.Destination, e *queue.Entry) bool {
 	sharesBroker := other.sub.Peer == n.sub.Peer ||
 		other.sub.ConsumersBroker() == n.sub.ConsumersBroker()
-	// A held entry counts as covered by an idle report (share.go). Once it is back in the queue, a
-	// message from a peer may need a real report.
+	// The dispatch decision assumes that a held entry has had its idle report. Once requeued, a
+	// message that came from a peer may need a new report before the other bridge takes it.
 	mayNeedReport := e.Held() && len(e.Message.BrokerPath) > 0
 	return !sharesBroker && !mayNeedReport && other.congestion(d, e.Message) == network.Uncongested
 }
 
-// HasFreeRival implements bridge.Local. The message of a group has none, because the peer may have
-// accepted earlier messages of that group.
+// HasFreeRival implements bridge.Local. It is false for a message with a JMSXGroupID, because the
+// peer may have accepted earlier messages of that group.
 func (p *Peering) HasFreeRival(id message.ConsumerID, ref message.EntryRef) bool {
 	n := p.subs.byID[id]
 	d := p.dests.Find(ref.Destination)

@@ -60,7 +60,7 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	if direction == groups.ToOwner { // The group's order outranks every local consumer.
 		return n.decideToOwner(d, e, now)
 	}
-	if len(e.Message.BrokerPath) == 0 { // It was sent here, so no link can take it back.
+	if len(e.Message.BrokerPath) == 0 { // A client sent the message here, so it cannot be a return.
 		return n.sub.Filter.Decide(n.candidateOf(d, e, now, sentHere))
 	}
 	k := n.candidateOf(d, e, now, fromPeer)
@@ -76,9 +76,9 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	case direction == groups.Unordered || v.Reason != message.ReplayOff:
 		return n.untilAwaited(d, e, now, v)
 	case n.sub.Routed && !hasLocalConsumer(d, e.Message, e.RedeliveryCount(), true):
-		return n.decideToOwner(d, e, now) // Its group needs an owner, and has none here.
+		return n.decideToOwner(d, e, now) // The message's group needs an owner, and has none here.
 	}
-	return message.RefusedUntilConsumersChange(v.Reason) // It may yet go back to an owner.
+	return message.RefusedUntilConsumersChange(v.Reason) // The message may yet return to an owner.
 }
 
 // decideRouted returns the filter's decision v on a message from a peer, unless the message is for
@@ -88,7 +88,7 @@ func (n *subscription) decideRouted(k *candidate, e *queue.Entry,
 	d, to := k.dest, network.Targets(k.m)
 	switch {
 	case k.underway && to[0] == n.origin():
-		// This is the route to the message's target, which gets shorter with each hop.
+		// This route leads to the message's target, and each hop brings the message closer.
 	case len(to) > 0 && to[0] == n.p.beyond:
 		// A spoke has left the choice to this hub. The message goes back to that spoke only if nobody
 		// else takes it, or on an idle report.
@@ -106,9 +106,10 @@ func (n *subscription) decideRouted(k *candidate, e *queue.Entry,
 	return v
 }
 
-// decideShared reconsiders the refusal of a forwarded message that would have to go back, or that a
-// local consumer or another route wants. Only a consumer that selects the message keeps it, even
-// without selectorAware: a policy that allows replay must not strand what no policy would.
+// decideShared reconsiders, in the light of idle reports, the refusal of a forwarded message that
+// would have to go back, or that a local consumer or another route wants. A local consumer keeps
+// the message only if its selector matches, even without selectorAware. Otherwise a policy that
+// allows replay would strand messages that move on without any policy.
 func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now time.Duration,
 	refusal message.Decision) message.Decision {
 	st, m := n.p.state.Get(d), e.Message
@@ -144,12 +145,12 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	case wanted && hasOneOwner:
 		return stays
 	case rule == network.ReturnClosed, back && rule == network.ReturnForbidden:
-		return stays // a broker on the way would not take it
+		return stays // a broker on the path would refuse the message
 	case isDetour: // idle reports are for the shortest path, unless the message may not take that path
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
 	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its idle report
 		return v
-	case rule == network.ReturnUnknown: // this refusal and the next make Refused ask for a report
+	case rule == network.ReturnUnknown: // RemoteSilent and RemoteBusy make the pool ask for a report
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
 	case needsReport && !s.hasIdleReportFor(e):
 		return message.RefusedUntilConsumersChange(message.RemoteBusy)
@@ -157,7 +158,7 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	return v
 }
 
-// decideToOwner is the dispatch decision of a subscription that leads to the owner of an entry.
+// decideToOwner decides for a subscription that leads to the owner of an entry's message group.
 func (n *subscription) decideToOwner(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	isReplay := !n.sub.Routed && message.Visited(e.Message.BrokerPath, n.sub.Peer)
@@ -184,8 +185,8 @@ func (n *subscription) consumersMovedHere() bool {
 	})
 }
 
-// isUnderway reports whether a message may take this route back without replay, because it has a
-// target. A message that came by a summary route may return only to its sender.
+// isUnderway reports whether a message has a target, and so may take this route back even without
+// replayWhenNoConsumers. A message that came by a summary route may return only to its sender.
 func (n *subscription) isUnderway(m *message.Message) bool {
 	to := network.Targets(m)
 	return len(to) > 0 && (to[0] != n.p.beyond || n.leadsToSender(m))
@@ -204,7 +205,7 @@ func (k *candidate) hasRoute(to message.BrokerID) bool {
 	})
 }
 
-// hasRouteOnward reports whether a route will take the message that does not lead back.
+// hasRouteOnward reports whether a route to a peer that the message has not visited will take it.
 func (k *candidate) hasRouteOnward() bool {
 	return slices.ContainsFunc(k.dest.Bridges, func(b dest.Bridge) bool {
 		s := b.Subscription()
@@ -223,15 +224,15 @@ func ReplayPolicy(e *policy.Entry) network.Replay {
 		Delay: f.ReplayDelay, RateLimit: f.RateLimit, RateDuration: f.RateDuration}
 }
 
-// passage says why a subscription considers a message.
+// passage says how a message came here, or why it may leave. It decides the flags of a candidate.
 type passage uint8
 
 const (
-	sentHere     passage = iota // a client has sent it to this broker, or it is a topic's
-	fromPeer                    // a peer has forwarded it here
-	onIdleReport                // it may go back, whatever the local consumers want; see decideShared
-	toOwner                     // it goes to its group's owner, whatever the local consumers want
-	toAnyOwner                  // like toOwner, but the question is only whether it could ever go
+	sentHere     passage = iota // a client has sent the message here, or it is a topic message
+	fromPeer                    // a peer has forwarded the message here
+	onIdleReport                // an idle report may send it back, despite local consumers
+	toOwner                     // it goes to its message group's owner, despite local consumers
+	toAnyOwner                  // like toOwner, but only to test whether it could ever go
 )
 
 // candidate is a message as a bridge's filter sees it.
@@ -245,9 +246,9 @@ type candidate struct {
 
 	underway     bool
 	onlyStandbys bool // the local consumers are standbys of a remote exclusive consumer
-	awaited      bool // see isAwaited
-	followsOwner bool // it is a reply, and may go back to where its requester has moved
-	bridgesGaps  bool // a consumer that the queue expects counts as a local one
+	awaited      bool // there is a new reason to send the message back without delay
+	followsOwner bool // the message is a reply, and may go back to where its requester has moved
+	bridgesGaps  bool // a local consumer that has just closed and is expected back still counts
 	// awaitsConsumers is set by OriginReaches if only a local consumer keeps the message here.
 	awaitsConsumers bool
 }
@@ -266,7 +267,7 @@ func (n *subscription) candidateOf(d *dest.Destination, e *queue.Entry, now time
 		arrived: e.Arrived, now: now, kind: kind}, e)
 }
 
-// complete sets all the flags of a candidate. e is its entry, which sentHere does not need.
+// complete sets all the flags of a candidate. e is its queue entry, and may be nil for sentHere.
 func (n *subscription) complete(k candidate, e *queue.Entry) *candidate {
 	p, d := n.p, k.dest
 	switch k.kind {
@@ -274,7 +275,7 @@ func (n *subscription) complete(k candidate, e *queue.Entry) *candidate {
 		k.awaited = n.isAwaited(d, e, k.now)
 		k.underway = n.sub.Routed && n.isUnderway(k.m)
 		k.followsOwner = d.Name.IsTemp() && n.sub.Hopwire && !d.Policy.Bridge.ForbidsReplay()
-		k.bridgesGaps = n.shares() // an idle consumer behind any other bridge could not ask for it
+		k.bridgesGaps = n.shares() // without idle reports, the peer could not ask for the message
 	case toOwner:
 		mayCircle := message.Visits(k.m.BrokerPath, n.sub.Peer) >= maxGroupMoves
 		k.awaited = !mayCircle || n.isAwaited(d, e, k.now)

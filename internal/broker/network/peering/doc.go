@@ -7,10 +7,10 @@
 //	route          a bridge's subscription that leads to the consumers on one broker
 //	summary route  a hub's route that stands for the consumers on all its other spokes
 //	pool           a queue's routes to one broker, which share their credit
-//	credit         how many messages a pool may forward until its next capacity report
-//	idle report    a capacity report of free consumers, which can draw forwarded messages
+//	credit         how many messages a paced pool may forward until its next capacity report
+//	idle report    a broker's report of its idle consumers, which lets forwarded messages move on
 //	return rule    whether a message may go back to a broker that it has visited
-//	slow start     the time in which a new consumer may be one that lives for one message
+//	slow start     the time in which a new consumer is suspected of closing after one message
 //	claimed        said of an entry that is reserved for a bridge until it is on disk
 //
 //	subscription*.go  a bridge's subscription: what it takes, its window, settling forwards

@@ -17,9 +17,10 @@ import (
 // A network durable subscription keeps messages for one peer only, so none is ever in doubt.
 // Unconfirmed messages are simply sent again, and the peer detects the duplicates.
 
-// After a crash the subscription resends its window, and also confirmed messages whose deletion was
-// not durable. The peer's duplicate detection (ingress.MinDedupRecords) must cover both, so the
-// latter are limited to maxUnsynced. They are counted off in steps of unsyncedStep.
+// After a crash a network durable resends its window, and also the confirmed messages whose
+// deletion was not yet on disk. The peer's duplicate detection (ingress.MinDedupRecords) must cover
+// both, so at most maxUnsynced deletions may wait for the disk. The disk is checked after every
+// unsyncedStep deletions.
 const (
 	unsyncedStep = 256
 	maxUnsynced  = 3 * unsyncedStep
@@ -75,7 +76,8 @@ func (p *Peering) SetDurableMetadata(k network.DurableKey, t network.DurableMeta
 		return
 	}
 	moved, routes := !slices.Equal(s.Metadata.Path, t.Path), s.Metadata.AllWays()
-	hasNewPaths := s.Metadata.Paths != t.Paths && p.channels.RelaysRoutes() // as in Describe
+	// A broker with only one peer does not advertise new paths, because that peer cannot use them.
+	hasNewPaths := s.Metadata.Paths != t.Paths && p.channels.RelaysRoutes()
 	s.SetMetadata(&t)
 	rerouted := hasNewPaths || !slices.EqualFunc(routes, t.AllWays(), network.DurableRoute.Equal)
 	if s.Bridge == nil {
@@ -86,7 +88,7 @@ func (p *Peering) SetDurableMetadata(k network.DurableKey, t network.DurableMeta
 	}
 	sub := s.Bridge.Subscription()
 	if moved {
-		info := *sub.Info // queued advisories still point to the old one
+		info := *sub.Info // queued advisories still point to the old ConsumerInfo
 		info.BrokerPath, info.NetworkConsumerPath = message.AppendPath(t.Path, t.Peer), nil
 		sub.Info = &info
 	}
@@ -124,8 +126,7 @@ func (p *Peering) Subscribers(to network.Peer) *message.BrokerSubscriptionInfo {
 	return p.advisories.DurableSubscribers(to, p.ingress.BridgePermissions(to.As, to.ID))
 }
 
-// attachNetworkDurable makes the subscription the reader of its network durable subscription, and
-// creates that if necessary.
+// attachNetworkDurable makes n the consumer of its network durable, which it creates if necessary.
 func (n *subscription) attachNetworkDurable() error {
 	dests, info, terms := n.p.dests, n.sub.Info, n.sub.Durable
 	s := dests.FindDurable(info.ClientID, info.SubscriptionName)
@@ -153,7 +154,7 @@ func (n *subscription) attachNetworkDurable() error {
 
 func (n *subscription) attachDurable(s *dest.Durable) {
 	s.AttachBridge(n)
-	n.durable, n.members = s, nil // topics reach it only through s
+	n.durable, n.members = s, nil // topic messages reach n only through the durable subscription
 	n.cursors = append(n.cursors,
 		cursor{s.Dest, s.Dest.Queue.Attach(n, queue.Traits{Network: true,
 			ForwardAhead: n.sub.ForwardAhead})})

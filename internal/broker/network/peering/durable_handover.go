@@ -17,15 +17,15 @@ import (
 )
 
 // A durable subscription whose subscriber has connected to another broker is handed over: its
-// messages are forwarded to the subscription there, its successor. For a while both get what is
-// published, so the successor remembers what it has had (audit.Succession). A subscription that is
-// being handed over is not a successor itself. Otherwise each of two subscriptions could leave a
-// message to the other.
+// messages are forwarded to the subscription there, its successor. For a while both receive new
+// messages, so the successor records them to drop duplicates (audit.Succession). A subscription
+// that is being handed over is never a successor itself. Otherwise each of two subscriptions could
+// leave a message to the other.
 //
 // Package sessions starts the handovers. A successor may be several hops away, or on the same
 // broker. A broker on the way stores nothing, and passes the successor's answer back.
 
-// The window of a handover.
+// The limits on what one handover may have in flight.
 const (
 	handoverMessages = 256
 	handoverBytes    = 1 << 20
@@ -65,7 +65,7 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	case h == nil || h.Sub.Successor == nil || h.Sub.Successor.Key != to.Session ||
 		topic.Name != send.Name:
 		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
-	case h.Sub.Denies(m) == message.AccessDenied: // it may be readable where it is
+	case h.Sub.Denies(m) == message.AccessDenied: // refused, not dropped: the sender may deliver it
 		send.Refuse(message.Errorf(message.Denied, "the subscriber may not read %s on %s", topic.Name,
 			p.rt.Name))
 	case p.admits(h.Sub, m):
@@ -78,8 +78,8 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	}
 }
 
-// admits reports whether a successor wants a message that is handed over, and has not had it. The
-// subscriber may have had newer messages already, so a will that has become stale is dropped.
+// admits reports whether a durable subscription wants a message that is handed over to it, and has
+// not received it before. An MQTT will that a newer connection has made stale is dropped.
 func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 	why := s.Refuses(m)
 	if why == "" && p.devices.IsStaleWill(m) {
@@ -110,16 +110,16 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 	h := &remoteHandover{p: p, via: via, path: path, settled: settled,
 		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
-	// Bridges must still see the subscriber, so that the messages they hold for it come here.
+	// Keep advertising the subscriber, so that peers still forward the messages that they hold for it.
 	info := &message.ConsumerInfo{ID: h.id, Destination: from.Dest.Name, ClientID: from.Key.ClientID,
 		SubscriptionName: from.Key.Name, PrefetchSize: handoverMessages}
 	return h.stop, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
 		Hopwire: true, Successor: h.to.Value})
 }
 
-// forwardPath returns the shortest path on which bridges forward to the last broker of a path, or
-// that path itself if none is known. The successor's request may have come against the direction
-// of a one-way bridge.
+// forwardPath returns the shortest path on which bridges forward to the last broker of path, or
+// path itself if none is known. The request for the handover may have travelled against the
+// direction of a one-way bridge.
 func (p *Peering) forwardPath(path []message.BrokerID) []message.BrokerID {
 	var best []message.BrokerID
 	for _, n := range p.subs.byID {
@@ -148,7 +148,7 @@ type remoteHandover struct {
 	id, to  message.ConsumerID
 	path    []message.BrokerID
 	settled func(error)
-	bytes   int64 // in flight
+	bytes   int64 // the size of the messages in flight
 }
 
 func (h *remoteHandover) stop() {
@@ -199,7 +199,7 @@ func (p *Peering) HandOverLocally(from, to *dest.Durable, emptied func()) {
 	h.Begin(p.journal, from, h)
 }
 
-// localHandover is a diversion to a successor on the same broker.
+// localHandover moves the messages of a durable subscription to another one on this broker.
 type localHandover struct {
 	topicroutes.Pacer
 	p       *Peering

@@ -10,20 +10,20 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// This file serves a consumer on another broker that is about to be told that its queue is empty;
-// see package consumer. The answer to that broker's fetch waits until a further message has reached
-// the next broker on the way, or until it is certain that this broker has none.
+// This file serves fetches. A broker sends a fetch before it tells a consumer that its queue is
+// empty; see package consumer. This broker answers once it has forwarded another message toward
+// that consumer and the peer has confirmed it, or once it is certain that there is no message.
 
 // maxFetchTime ends the wait for a message that cannot leave, for example because the peer is full.
-// It is below channels.MaxWait, after which the peer would take this broker for stuck.
+// It is below channels.MaxWait, after which the peer would consider this broker stuck.
 const maxFetchTime = 45 * time.Second
 
-// fetch is one route's part in a fetch.
+// fetch tracks one route while another broker waits to learn whether a queue here has a message.
 type fetch struct {
 	route  *subscription
 	cursor cursor
-	before uint32 // the route's count of forwards when the fetch began
-	// last is the count of forwards that must be confirmed. It is valid with hasForwarded.
+	before uint32 // route.forwards when the fetch began
+	// last is the value that route.answers must reach. It is valid only if hasForwarded is set.
 	last         uint32
 	hasForwarded bool
 }
@@ -55,7 +55,7 @@ func (p *Peering) ServeFetch(queues message.Destination, to message.BrokerID,
 	})
 }
 
-// mayLeadTo reports whether the subscription is for the consumers of a broker, or is a summary.
+// mayLeadTo reports whether the subscription is for a broker's consumers, or is a summary route.
 func (n *subscription) mayLeadTo(broker message.BrokerID) bool {
 	at := n.sub.ConsumersBroker()
 	return at == broker || network.IsBeyond(at)
@@ -69,7 +69,7 @@ func (f *fetch) grantCredit() {
 	}
 }
 
-// watchFetches calls done when all the fetches have ended. It looks less often as they last longer.
+// watchFetches calls done when all the fetches have ended. It polls less often as time passes.
 func (p *Peering) watchFetches(open []*fetch, began time.Duration, done func()) {
 	open = slices.DeleteFunc(open, (*fetch).hasEnded)
 	waited := p.rt.Mono() - began
@@ -80,8 +80,8 @@ func (p *Peering) watchFetches(open []*fetch, began time.Duration, done func()) 
 	p.rt.After(max(settleStep, waited/8), func() { p.watchFetches(open, began, done) })
 }
 
-// hasEnded first waits for a new forward. One that was under way before may have been consumed
-// already, although its confirmation has not arrived.
+// hasEnded reports whether the peer has confirmed a new forward, or none can follow. A message that
+// was in flight before the fetch does not count, because it may have been consumed already.
 func (f *fetch) hasEnded() bool {
 	n := f.route
 	if !n.isOpen() || f.cursor.dest.Gone {
@@ -97,7 +97,7 @@ func (f *fetch) hasEnded() bool {
 	return int32(n.answers-f.last) >= 0
 }
 
-// mayForward reports whether the route will take a message without any outside change.
+// mayForward reports whether the route will forward a message if nothing else changes.
 func (f *fetch) mayForward() bool {
 	c := f.cursor
 	if c.Claims() > 0 {
@@ -108,7 +108,7 @@ func (f *fetch) mayForward() bool {
 	}
 	found, pagedOut := c.HasPending(relayScan)
 	_, awaitsEarlier := c.AwaitsEarlier()
-	// A long run of messages that the route refuses is left to the dispatch.
+	// HasPending examines only relayScan messages; the queue's dispatch searches the rest.
 	if found || pagedOut || awaitsEarlier || c.dest.Queue.MayDeliverLater(c.Cursor) {
 		return true
 	}

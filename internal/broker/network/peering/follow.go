@@ -27,7 +27,7 @@ func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool
 	if l == nil || k.kind == sentHere || !k.dest.IsPlainQueue() || len(k.m.BrokerPath) == 0 {
 		return false, false
 	}
-	// The origin never had such a copy, and the peer may have made one of its own.
+	// This broker made the copy from a topic. The origin never had it, and the peer may have its own.
 	if slices.Contains(network.FedQueues(k.m), network.CopiedOnTheWay) {
 		return false, false
 	}
@@ -44,8 +44,8 @@ func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool
 	return reaches, reaches && isSuccessor
 }
 
-// noteIfStranded lets the bridges open the other paths to the subscription's consumers, for a
-// message that it has refused. No detour helps if those consumers are on the peer itself.
+// noteIfStranded lets the bridges open other paths to the subscription's consumers, after the
+// subscription has refused a message. No other path helps if the consumers are on the peer itself.
 func (n *subscription) noteIfStranded(d *dest.Destination, e *queue.Entry) {
 	if n.sub.Routed || len(n.sub.Info.BrokerPath) < 2 {
 		return
@@ -56,8 +56,8 @@ func (n *subscription) noteIfStranded(d *dest.Destination, e *queue.Entry) {
 	}
 }
 
-// awaitConsumers returns the refusal of a message that only the local consumers keep here. While
-// one of them takes every message, the backlog need not be examined at each change of consumers.
+// awaitConsumers returns the refusal of a message that stays only because a local consumer wants
+// it. While a local consumer has no selector, a change of consumers need not cause a rescan.
 func (n *subscription) awaitConsumers(v message.Decision) message.Decision {
 	if len(n.cursors) == 1 && n.hasUnselectiveRival() {
 		n.awaitsLocal = true
@@ -67,7 +67,7 @@ func (n *subscription) awaitConsumers(v message.Decision) message.Decision {
 	return v
 }
 
-// wakeIfDeserted offers those messages again when no such consumer is left.
+// wakeIfDeserted rescans the queue once the last local consumer without a selector has gone.
 func (n *subscription) wakeIfDeserted() {
 	if n.awaitsLocal && (len(n.cursors) != 1 || !n.hasUnselectiveRival()) {
 		n.awaitsLocal = false
@@ -90,14 +90,14 @@ func (p *Peering) originOf(m *message.Message) channels.Origin {
 }
 
 // leadsBack reports whether the subscription's path contains a broker that a message has visited,
-// or the successor of its origin.
+// or its peer has replaced the message's origin.
 func (n *subscription) leadsBack(m *message.Message) bool {
 	isVisited := func(id message.BrokerID) bool { return message.Visited(m.BrokerPath, id) }
 	return slices.ContainsFunc(n.sub.Info.BrokerPath, isVisited) ||
 		n.p.originOf(m).Is(n.sub.Peer, n.p.peers.Name(n.sub.Peer))
 }
 
-// distancesChanged offers the messages again that a TTL has held back.
+// distancesChanged wakes the subscriptions that have refused a message because of its TTL.
 func (p *Peering) distancesChanged(struct{}) {
 	var held []*subscription
 	for _, n := range p.subs.byID {

@@ -21,10 +21,10 @@ type Inbound struct {
 	sender *ingress.Sender
 	// startDuplex starts the reverse direction over the same connection. It may be nil.
 	startDuplex func(*message.BrokerInfo)
-	duplex      *message.BrokerInfo             // the introduction of a duplex peer
-	subscribers *message.BrokerSubscriptionInfo // received before the login
+	duplex      *message.BrokerInfo             // the BrokerInfo of a duplex peer, or nil
+	subscribers *message.BrokerSubscriptionInfo // the peer's durable subscribers, until the login
 	barrier     barrier
-	channel     *network.Channel // see openChannel
+	channel     *network.Channel // nil unless this is a Hopwire peer's one-way bridge
 }
 
 // NewInbound creates the state of a new connection.
@@ -123,8 +123,8 @@ func (b *Inbound) report(kind event.Kind) {
 	}
 }
 
-// SyncDurables takes the list of a bridge with syncDurableSubs. Up to ActiveMQ 5.17 it arrives
-// before the login, so it may have to wait.
+// SyncDurables receives the durable subscribers of a peer whose bridge has syncDurableSubs. Up to
+// ActiveMQ 5.17 the list arrives before the login, and is then kept until the login.
 func (b *Inbound) SyncDurables(list *message.BrokerSubscriptionInfo) {
 	b.subscribers = list
 	b.syncDurables()
@@ -153,7 +153,7 @@ type IncomingStatus struct {
 	Peer     network.Peer
 	Address  string
 	ClientID string // begins with the connector's name
-	Received int64  // messages
+	Received int64  // the number of messages received
 	Since    time.Duration
 	// Away is set if the connection broke, Since ago, without the peer closing it.
 	Away bool
@@ -162,7 +162,7 @@ type IncomingStatus struct {
 type lostBridge struct {
 	status    IncomingStatus
 	connector string
-	at        time.Duration // monotonic
+	at        time.Duration // when the connection broke; monotonic
 }
 
 func (b *Inbound) status() IncomingStatus {
@@ -188,7 +188,7 @@ func (b *Inbound) Lost() {
 	}
 }
 
-// forgetLost matches by name, because the peer may have a new id.
+// forgetLost removes c's bridge from p.lost. It matches by name, as the peer may have a new id.
 func (p *Peering) forgetLost(c *conn.Conn) {
 	p.lost = slices.DeleteFunc(p.lost, func(l lostBridge) bool {
 		return l.status.Peer.Name == c.Peer.Name && l.connector == c.Connector

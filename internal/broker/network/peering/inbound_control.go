@@ -52,7 +52,7 @@ func (b endpoint) OnCapacity(r network.CapacityReport) { b.p.OnCapacity(b.conn.P
 
 func (b endpoint) OnInquiry(c network.Control) { b.p.OnInquiry(b.channel, c) }
 
-// This end forwards nothing, so it asks none of these questions.
+// This end forwards nothing, so it never sends the queries that these methods take answers to.
 func (endpoint) OnInDoubtAnswer(network.Control)        {}
 func (endpoint) OnTime(int64) (valid bool)              { return false }
 func (endpoint) OnSkip(network.SkipAnswer) (valid bool) { return false }

@@ -44,8 +44,8 @@ func (p *Peering) Mirror(from network.Peer, info *message.DestinationInfo, inact
 	return err
 }
 
-// isUsedByOthers reports whether a destination has subscribers apart from the bridges to a peer.
-// Those may still be draining, or be static.
+// isUsedByOthers reports whether a destination has subscribers apart from the bridges to peer.
+// Those bridges do not count, because they may be static, or still forwarding their last messages.
 func isUsedByOthers(d *dest.Destination, peer message.BrokerID) bool {
 	return len(d.Consumers)+len(d.Bindings) > 0 ||
 		slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool { return b.Subscription().Peer != peer })

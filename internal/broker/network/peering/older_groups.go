@@ -10,13 +10,13 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A neighbour before 0.6.0 takes no part in censuses. When its consumer closes, the groups of a
-// queue without a lease wait instead until the last forwarded message has left that broker. This
-// file has both sides of that query.
+// A neighbour before 0.6.0 cannot be asked who owns a message group (package groups). When its
+// consumer closes, the groups of a queue without networkGroupLease wait instead until the last
+// forwarded message has left that neighbour. This file sends and answers the query for that.
 
 const olderPeerPoll = 50 * time.Millisecond
 
-// awaitOlderPeer is called when a pool has ended, but its link has not.
+// awaitOlderPeer holds message groups back after a pool's consumers, but not its link, have ended.
 func (s *creditPool) awaitOlderPeer() {
 	if s.lastGrouped == nil {
 		return

@@ -70,10 +70,11 @@ func (p *Peering) StartParts(records []store.Record) {
 	p.inquiries.Start(records)
 }
 
-// LeaveIDs follows the evacuation of a broker that stops; see inquiry.Exchange.LeaveIDs.
+// LeaveIDs calls done once the neighbours of a stopping broker have stored its duplicateWindow ids,
+// or after a timeout.
 func (p *Peering) LeaveIDs(done func()) { p.inquiries.LeaveIDs(done) }
 
-// Inquiries returns the part that asks the neighbours.
+// Inquiries returns the part that queries other brokers about the messages that they have stored.
 func (p *Peering) Inquiries() *inquiry.Exchange { return p.inquiries }
 
 // CheckNotDeleted implements ingress.Peering.
@@ -103,10 +104,12 @@ func (h Hooks) AskAboutIDs(questions []network.IDQuestion, done func(network.IDA
 	h.p.inquiries.AskAboutIDs(questions, done)
 }
 
-// StartDetours is called once, when the queues have been restored.
+// StartDetours begins to query absent peers about messages in doubt, through other brokers. Call it
+// once, when the queues have been restored.
 func (p *Peering) StartDetours() { p.doubts.StartDetours() }
 
-// ClearMarks deletes, at a clean stop, the marks for peers with which nothing is in doubt.
+// ClearMarks is called at a clean stop. For each peer with no message in doubt, it deletes the
+// stored high-water marks of forwarded sequences.
 func (p *Peering) ClearMarks() { p.doubts.ClearMarks() }
 
 // InDoubtPeers returns the peers that may have received messages in the previous run, sorted.
@@ -133,10 +136,10 @@ func (n *subscription) RaiseMark(d *dest.Destination, c *queue.Cursor, seq uint6
 	n.p.doubts.RaiseMark(n.sub, d, c, seq)
 }
 
-// HasPeers is temps.Table.HasPeers.
+// HasPeers reports whether a client may fail over to a peer that shares temporary destinations.
 func (p *Peering) HasPeers() bool { return p.temps.HasPeers() }
 
-// TempPeerCount is temps.Table.PeerCount.
+// TempPeerCount returns the number of peers whose temporary destinations are being tracked.
 func (p *Peering) TempPeerCount() int { return p.temps.PeerCount() }
 
 // Temp implements bridge.Local.

@@ -97,35 +97,35 @@ type Peering struct {
 	devices    *roaming.Network
 	clients    *roaming.Network
 
-	beyond     message.BrokerID // the target of this broker's summary routes
+	beyond     message.BrokerID // the pseudo broker that this broker's summary routes lead to
 	subs       index
 	inbound    map[*conn.Conn]*Inbound // peers' bridges that have logged in
-	lost       []lostBridge            // oldest first
+	lost       []lostBridge            // peers' bridges whose connection broke, oldest first
 	queries    queries
-	otherRules map[*creditPool]pathRules // see ruleOver
-	handovers  int64                     // the number of the last one
+	otherRules map[*creditPool]pathRules // the return rules of paths other than the shortest
+	handovers  int64                     // counts handovers, to number their subscriptions
 	state      dest.Attachment[destState]
 
-	// A scratch value, reused for every message.
+	// candidate is reused for every message, to avoid an allocation.
 	candidate candidate
 }
 
 // destState is this package's state for one queue or durable subscription.
 type destState struct {
-	unsynced int // see maxUnsynced
+	unsynced int // confirmed messages of a network durable whose deletion may not be on disk yet
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
 	pools      map[message.BrokerID]*creditPool
-	rivalsAt   uint64        // the queue's Changes at the last call of findRivals
-	changedAt  time.Duration // the time of that call
-	exclusive  bool          // it found an exclusive consumer
-	balanced   bool          // it found that all bridges can be limited
-	summarized bool          // it found a summary route
-	hasChooser bool          // see prefer_local.go
+	rivalsAt   uint64        // Queue.Changes when findRivals last ran
+	changedAt  time.Duration // when findRivals last ran
+	exclusive  bool          // the queue has an exclusive consumer
+	balanced   bool          // credit can limit every bridge of the queue
+	summarized bool          // the queue has a summary route
+	hasChooser bool          // the queue's chooser for preferLocalConsumers is installed
 	churns     bool          // the remote consumers come and go, so new pools begin in slow start
-	sweep      *sweep        // the last one
+	sweep      *sweep        // a hub's last search for idle consumers on its spokes
 
-	// former has the paths of the pools that have just ended; see endPool.
+	// former has the shortest route of each pool that has ended within formerTime.
 	former map[message.BrokerID]*network.Subscription
 }
 

@@ -20,8 +20,8 @@ import (
 //
 // A message cannot be taken back from a prefetch. A backlog is therefore handed out in rounds. A
 // round begins with a capacity query to each broker, and fills the brokers up to a ceiling just
-// above the lowest level. Consumers that work their messages off keep the ceiling low, and so a
-// slow consumer gets few. If nobody finishes anything, the ceiling rises with each round until the
+// above the lowest level. Consumers that finish their messages keep the ceiling low, and so a slow
+// consumer gets few. If nobody finishes anything, the ceiling rises with each round until the
 // prefetches are full, as on one broker. So a consumer that acknowledges in batches, or works on
 // many messages at once, gets what it needs.
 //
@@ -29,16 +29,16 @@ import (
 // If such a consumer wants a message, the subscribers take turns, as on one broker.
 
 const (
-	// roundTime is the least time for which the reports of a round are used.
+	// roundTime is the least time between the reports of one round of load queries and the next round.
 	roundTime = 20 * time.Millisecond
-	// maxReportWait is how long a round waits for reports. It then goes by what this broker has sent.
+	// maxReportWait is how long a round waits for load reports, before it estimates the missing loads.
 	maxReportWait = time.Second
-	// The ceiling is one message and this part of the lowest level above that level.
+	// A round fills brokers to the lowest load per consumer, plus this fraction of it, plus 1.
 	ceilingStep = 1.0 / 8
-	// localBonus is the part of the local level that does not count, because a hop has a cost.
+	// localBonus is the fraction of the local load that is ignored, because forwarding has a cost.
 	localBonus = 1.0 / 16
-	// slowRise is the time between two steps of the ceiling while the backlog is better kept for
-	// others: for fast consumers, or for a less busy broker whose link is full.
+	// slowRise is the time between two rises of round.ceiling while the backlog is better kept for
+	// fast consumers, or for a less busy broker whose link is full.
 	slowRise = 250 * time.Millisecond
 )
 
@@ -49,58 +49,58 @@ type chooser struct {
 	state *destState
 
 	round    round
-	raisedAt time.Duration // see slowRise
-	wakeAt   time.Duration // of the last timer
+	raisedAt time.Duration // when setCeiling last let the ceiling rise after slowRise
+	wakeAt   time.Duration // when the last timer of postpone fires
 	choice   choice        // reused for each entry
 }
 
 type round struct {
 	began    time.Duration
-	awaited  int           // reports
+	awaited  int           // the number of load reports that have not arrived
 	reported time.Duration // when the last report came, or when the wait for it ends
-	ceiling  float64       // 0 until the reports are in
-	// rivals counts the brokers above the ceiling. They may be sending their surplus to the same
-	// consumers, so a message that is forwarded in this round counts once more for each of them.
+	ceiling  float64       // the load per consumer to fill brokers to; 0 until the reports are in
+	// rivals counts the brokers whose load is above the ceiling. They may be forwarding to the same
+	// consumers as this broker, so each message forwarded in this round counts once more per rival.
 	rivals int
-	placed int // messages
+	placed int // the number of messages assigned in this round
 }
 
 // remoteLoad is what a creditPool knows about the unfinished messages of its consumers.
 type remoteLoad struct {
 	reported int32
-	own      int32 // the part of reported that this broker may have sent
-	charged  int32 // creditPool.charged, as far as the report accounts for it
-	// stock is the load up to which the consumers keep up, to judge by what they have finished between
-	// the last two reports.
+	own      int32 // the part of the reported load that this broker may have sent
+	charged  int32 // the value of creditPool.charged that the report accounts for
+	// stock is the number of unfinished messages up to which the consumers keep up, estimated from
+	// what they have finished between the last two reports.
 	stock  int32
 	asking bool
-	at     time.Duration // of the report
+	at     time.Duration // when the report arrived
 }
 
 // choice describes the subscribers that want an entry.
 type choice struct {
-	takers []*queue.Cursor // those that can take it now
-	best   *queue.Cursor   // the taker with the lowest level
-	level  float64         // of best
-	// stocked is the bridge with the lowest level among those whose consumers keep up, or nil.
+	takers []*queue.Cursor // the subscribers that can take the entry now
+	best   *queue.Cursor   // of these, the one whose broker has the least load per consumer
+	level  float64         // the load per consumer on the broker of best
+	// stocked is the least loaded bridge among those whose consumers keep up, or nil.
 	stocked *queue.Cursor
 	// hasFast means that some consumers, here or elsewhere, hold only what they will soon finish.
 	hasFast bool
-	// hidesLoad means that the level of some taker says nothing about the work of its consumers.
+	// hidesLoad means that a remote consumer acknowledges on delivery, so its real load is unknown.
 	hidesLoad bool
 
-	brokers      brokers       // of all that want it, even if they cannot take it now
-	blockedLevel float64       // the lowest of the bridges that cannot take it now
-	startsUntil  time.Duration // see consumer.Consumer.StartsUntil
+	brokers      brokers       // the brokers that want the entry, even if they cannot take it now
+	blockedLevel float64       // the least load per consumer of the bridges that cannot take it now
+	startsUntil  time.Duration // until then, a new local consumer may yet prove to keep up
 }
 
 func prefersLocal(d *dest.Destination) bool {
 	return d.Policy.PreferLocalConsumers && d.IsPlainQueue()
 }
 
-// priorityIn returns the subscription's priority in a queue. preferLocalConsumers takes the place
-// of decreaseNetworkConsumerPriority, under which local consumers would fill their prefetch first.
-// A longer path over links with a TTL stays lower, because it may be a detour.
+// priorityIn returns the subscription's priority in a queue. preferLocalConsumers overrides
+// decreaseNetworkConsumerPriority, under which local consumers would fill their prefetch first. A
+// path of several links with a TTL keeps its lower priority, because it may be a detour.
 func (n *subscription) priorityIn(d *dest.Destination) int {
 	isShortest := n.sub.Routed || len(n.sub.Info.BrokerPath) == 1
 	if n.sub.Decreased && isShortest && prefersLocal(d) {
@@ -128,11 +128,11 @@ func (h *chooser) Choose(ready []*queue.Cursor, e *queue.Entry, now time.Duratio
 	if keepsUp {
 		return local
 	}
-	if c := h.routeToTarget(e, now); c != nil { // its first broker has compared the levels already
+	if c := h.routeToTarget(e, now); c != nil { // the broker that set the target compared the loads
 		return c
 	}
 	h.state.update(h.p, h.dest)
-	if !h.state.balanced || h.state.summarized { // some level is unknown, so all take turns
+	if !h.state.balanced || h.state.summarized { // some load is unknown, so use round robin
 		return nil
 	}
 	k := h.compare(ready, local, e, now)
@@ -153,9 +153,9 @@ func (h *chooser) Choose(ready []*queue.Cursor, e *queue.Entry, now time.Duratio
 	return c
 }
 
-// chooseLocal returns the next local consumer that keeps up or hides its load, or else the one with
-// the least load. It returns nil if none can take the entry, or if a bridge with a higher priority
-// can.
+// chooseLocal returns the next local consumer that keeps up or acknowledges on delivery, or else
+// the least loaded one. It returns nil if no local consumer can take the entry, or if a bridge with
+// a higher priority can.
 func chooseLocal(ready []*queue.Cursor, e *queue.Entry,
 	now time.Duration) (best *queue.Cursor, keepsUp bool) {
 	least := math.MaxInt
@@ -245,7 +245,7 @@ func (h *chooser) compare(ready []*queue.Cursor, local *queue.Cursor, e *queue.E
 	return k
 }
 
-// compareOthers adds the local consumers, and the bridges that cannot take the entry now.
+// compareOthers updates k with the local consumers, and the bridges that cannot take the entry now.
 func (h *chooser) compareOthers(k *choice, e *queue.Entry, now time.Duration) {
 	for _, c := range h.dest.Queue.Cursors() {
 		if c.Priority != k.best.Priority || (c.Network && c.IsAt(e)) || !c.Wants(e, now) {
@@ -256,8 +256,8 @@ func (h *chooser) compareOthers(k *choice, e *queue.Entry, now time.Duration) {
 			k.startsUntil = max(k.startsUntil, x.StartsUntil())
 			k.hasFast = k.hasFast || x.IsFast(now)
 		}
-		// Nobody waits for consumers whose prefetch is full. Those in slow start may soon have more
-		// credit.
+		// Do not wait for remote consumers whose prefetch is full, unless they are in slow start and so
+		// may soon have more credit.
 		if s, isBridge := c.Pacer().(*creditPool); isBridge && (s.credit > 0 || s.slowStart) {
 			k.brokers = k.brokers.with(s.broker)
 			k.blockedLevel = min(k.blockedLevel, h.levelOf(s))
@@ -268,10 +268,10 @@ func (h *chooser) compareOthers(k *choice, e *queue.Entry, now time.Duration) {
 // placeSurplus returns who gets an entry that no local consumer keeps up with, or nil and the time
 // at which to try again.
 func (h *chooser) placeSurplus(k *choice, now time.Duration) (*queue.Cursor, time.Duration) {
-	if now < k.startsUntil { // a fast consumer finishes a small burst sooner than it could cross
+	if now < k.startsUntil { // a fast local consumer may finish a small burst sooner than a remote one
 		return nil, k.startsUntil
 	}
-	if k.level < 1 && k.best.Network { // a consumer was idle, which is not worth another query
+	if k.level < 1 && k.best.Network { // a remote consumer is idle, so no new query is needed
 		return k.best, 0
 	}
 	if now >= h.roundEnd() {
@@ -290,15 +290,15 @@ func (h *chooser) placeSurplus(k *choice, now time.Duration) (*queue.Cursor, tim
 	return k.stocked, h.roundEnd()
 }
 
-// roundEnd returns when the next round may begin. A round lasts longer if it has placed fewer
-// messages than it took queries, so that many pools together ask no more often than one.
+// roundEnd returns when the next round of load queries may begin. A round lasts longer if it has
+// assigned fewer messages than there are pools, so that many pools query no more often than one.
 func (h *chooser) roundEnd() time.Duration {
 	unpaid := len(h.state.pools) - h.round.placed
 	return h.round.reported + max(roundTime, minQueryPause*time.Duration(unpaid))
 }
 
-// beginRound asks each broker for its load. One that has not answered the last query is not asked
-// again, so a silent link does not delay each round.
+// beginRound asks each broker for its load. A broker that has not answered the last query is not
+// asked again, so an unresponsive link does not delay each round.
 func (h *chooser) beginRound(now time.Duration) {
 	r := &h.round
 	longestTrip := r.reported - r.began
@@ -326,13 +326,14 @@ func (h *chooser) countReport(began time.Duration) {
 	}
 }
 
-// setCeiling completes a round, for the first entry after its reports.
+// setCeiling sets the load per consumer up to which this round fills the brokers. It is called for
+// the first entry after the round's reports.
 func (h *chooser) setCeiling(k *choice, now time.Duration) {
 	lowest := k.level
 	switch {
 	case now >= h.raisedAt+slowRise:
 		h.raisedAt = now
-	case k.hasFast: // a slow consumer must not get as many messages as a fast one has in stock
+	case k.hasFast: // a slow consumer must not get as many messages as a fast one holds
 		lowest = 0
 	default:
 		lowest = min(lowest, k.blockedLevel)
@@ -377,7 +378,7 @@ func (h *chooser) levelOf(s *creditPool) float64 {
 // unfinished returns the reported load, and the messages that have been forwarded since.
 func (s *creditPool) unfinished() int32 { return s.load.reported + (s.charged - s.load.charged) }
 
-// askLoad renews the pool's remoteLoad, and then calls done. That is never during the dispatch.
+// askLoad renews the pool's remoteLoad, and then calls done, never from within the dispatch.
 // longestTrip is how long the last round waited for its reports.
 func (s *creditPool) askLoad(longestTrip time.Duration, done func()) {
 	s.load.asking = true
@@ -387,7 +388,7 @@ func (s *creditPool) askLoad(longestTrip time.Duration, done func()) {
 			return
 		}
 		asked := s.p.rt.Mono()
-		charged := s.charged - int32(s.claims()) // the query overtakes the claims
+		charged := s.charged - int32(s.claims()) // the report will not count claimed entries
 		s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
 			s.load.asking = false
 			s.load.stock = 0
@@ -415,7 +416,8 @@ func (s *creditPool) loadIn(r network.CapacityReport) int {
 	return max(0, s.prefetch+spareCredit*int(s.consumers)-r.Room)
 }
 
-// update applies a report. lasts is the time that the stock must cover.
+// update applies a load report. It sets l.stock to enough messages to keep the consumers busy for
+// the duration lasts.
 func (l *remoteLoad) update(load, charged int32, perHour int64, lasts, now time.Duration) {
 	sent := charged - l.charged
 	finished := float64(max(0, l.reported+sent-load))
@@ -425,8 +427,8 @@ func (l *remoteLoad) update(load, charged int32, perHour int64, lasts, now time.
 	// A load also falls when its broker hands its own backlog to others. So the consumers' speed must
 	// confirm a fall that this broker's messages cannot explain.
 	finished = min(finished, max(float64(perHour)*lasts.Hours(), float64(l.own+sent)))
-	// A query follows the last round's messages closely, so the load can include all of them. Twice
-	// the finished messages would only hold the rate, and never raise it.
+	// A query closely follows the last round's messages, so the reported load can include all of them.
+	// A factor of 2 would therefore only maintain the rate of forwarding, and never raise it.
 	stock := 3 * finished
 	if load == 0 { // the consumers ran out of messages, and could have finished more
 		stock *= 2

@@ -17,16 +17,16 @@ func (p *Peering) KnownPeers() []network.KnownPeer {
 // OnRetired implements bridge.Local.
 func (p *Peering) OnRetired(f func(network.KnownPeer)) { p.peers.Retired.Add(f) }
 
-// RetirePeer retires a peer that has no link in the whole network; see peers.Directory.Retire.
+// RetirePeer tells the whole network that a disconnected peer will not return.
 func (p *Peering) RetirePeer(nameOrID string) (network.KnownPeer, error) {
 	return p.peers.Retire(nameOrID)
 }
 
 // PeerWaits counts the messages that wait for one peer.
 type PeerWaits struct {
-	// InDoubt leaves out those that a restart has put in doubt, and that are not in memory.
+	// InDoubt counts the messages in doubt, except those from before a restart that are not in memory.
 	InDoubt int64
-	// Kept is the size of its network durable subscriptions.
+	// Kept counts the messages in the network durable subscriptions for the peer.
 	Kept int64
 }
 

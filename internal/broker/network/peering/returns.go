@@ -18,29 +18,30 @@ import (
 // return.
 
 // refusedPause is how long a message that the local consumers refuse waits before an idle report
-// can send it back once more. Its next consumer may refuse it too, although its advisory asks for
-// it.
+// can send it back once more. The remote consumer may refuse the message too, although its
+// advertised selector matches.
 const refusedPause = time.Second
 
-// maxGroupMoves is how often a message goes to the same broker without the growing delay of a
-// replay. A backlog follows each new consumer, but must not circle fast between brokers that
-// disagree.
+// maxGroupMoves is how often a message may follow its group's owner to the same broker before the
+// growing replay delay applies. A backlog must follow each new owner, but must not circle fast
+// between brokers that disagree on the owner.
 const maxGroupMoves = 32
 
-// isAwaited reports whether there is a new reason to send a message back.
+// isAwaited reports whether a message may go back without the delay that grows with each return.
+// That needs a new reason: a route to its target, a change of consumers, or an idle report.
 func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.Duration) bool {
 	st, m := n.p.state.Get(d), e.Message
 	st.update(n.p, d)
 	routedOn := n.sub.Routed && len(network.Targets(m)) > 0 && !n.repeatsLoop(m)
 	consumersChanged := e.Arrived < st.changedAt && !n.repeatsDetour(d, m)
-	if routedOn || consumersChanged || e.Held() { // a claimed entry has had its reason
+	if routedOn || consumersChanged || e.Held() { // a claimed entry has already passed this check
 		return true
 	}
 	s := n.pool(d)
 	if s == nil || !s.hasIdleReportFor(e) {
 		return false
 	}
-	if n.sub.Peer != s.via.Peer { // the idle report says nothing about a detour
+	if n.sub.Peer != s.via.Peer { // the idle report applies only to the shortest path
 		return false
 	}
 	// A busy consumer has room for a spare message again as soon as its broker has passed this message
@@ -54,8 +55,8 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	if isWanted && network.IsBeyond(s.broker) && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 {
 		return false
 	}
-	// A consumer that waits for a group's earlier message is idle, but may hold this one back. Its
-	// idle report would draw the message here again as often as it leaves.
+	// A consumer that waits for a group's earlier message counts as idle, but may defer this message.
+	// Its idle report would bring the message back here each time that it leaves.
 	if isWanted && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 && consumerAwaitsGroup(d) {
 		return false
 	}
@@ -104,7 +105,8 @@ func consumerAwaitsGroup(d *dest.Destination) bool {
 	return false
 }
 
-// untilAwaited adds the triggers of isAwaited to a refusal for the growing delay.
+// untilAwaited makes a refusal for the growing replay delay end early when isAwaited may become
+// true: at a change of consumers, or after refusedPause.
 func (n *subscription) untilAwaited(d *dest.Destination, e *queue.Entry, now time.Duration,
 	v message.Decision) message.Decision {
 	ownDelay := v.At <= e.Arrived+ReplayPolicy(d.Policy).Delay
@@ -125,7 +127,7 @@ func (n *subscription) bounces(st *destState, m *message.Message) bool {
 }
 
 // hasReturned reports whether a message has gone back to the peer before, and the peer can ask for
-// it by an idle report.
+// the message with an idle report.
 func (n *subscription) hasReturned(d *dest.Destination, m *message.Message) bool {
 	s := n.pool(d)
 	if s == nil || !n.shares() || d.Policy.Bridge.ForbidsReplay() {

@@ -11,7 +11,7 @@ import (
 // This file says which subscriptions can take a message to the owner of its group, which package
 // groups has chosen.
 
-// leadsToOwners reports whether the consumers of a subscription can own groups.
+// leadsToOwners reports whether the consumers behind a subscription can own message groups.
 func (p *Peering) leadsToOwners(s *network.Subscription) bool {
 	return s.Routed || (p.rt.Roaming && s.Hopwire && !s.Static)
 }
@@ -45,15 +45,15 @@ func (k *candidate) mayReturn(s *network.Subscription) bool {
 }
 
 // isDetour reports whether a shorter path to the same consumers takes the message. Only links with
-// a TTL have several.
+// a TTL can give several paths to the same consumers.
 func (n *subscription) isDetour(k *candidate) bool {
 	s := n.pool(k.dest)
 	return s != nil && !n.sub.Routed && s.via.Peer != n.sub.Peer && k.mayTakeRoute(s.via)
 }
 
-// mayGetGroup reports whether the subscription's consumers may ask for a forwarded message of a
-// group. All its later messages follow, so they may ask only once, or a backlog would go to and fro
-// each time that the group closes.
+// mayGetGroup reports whether an idle report may move a forwarded message of an unowned message
+// group to the subscription's consumers. The group's later messages follow, so a message may return
+// to a broker only once. Otherwise a backlog would move each time that the group closes.
 func (n *subscription) mayGetGroup(d *dest.Destination, e *queue.Entry) bool {
 	return message.Visits(e.Message.BrokerPath, n.sub.ConsumersBroker()) <= 1 &&
 		groups.DirectionOf(d, n.sub, e) == groups.Unowned

@@ -16,11 +16,11 @@ import (
 // This file passes on the messages that peers have forwarded here, if consumers elsewhere can work
 // on them sooner. That includes the brokers that they came from.
 //
-// The credit of balance.go cannot decide that. It is kept for as long as it is unused, and has room
-// for a spare message beside each busy consumer, so two brokers would pass their spares to and fro.
+// The credit of balance.go cannot decide that. Credit lasts while it is unused, and includes a
+// spare message for each busy consumer, so two brokers would pass their spare messages to and fro.
 // A forwarded message therefore leaves a local consumer only on an idle report: a capacity report
-// that was requested while the message waited, and that expires with the next. The report also says
-// whether all brokers on the way let messages go back.
+// that was requested while the message waited, and that expires with the next report. The report
+// also says whether all brokers on the way let messages go back.
 //
 // A report of an idle consumer is all that a message needs, however often it has been passed on.
 // The delay that grows with each return (package session) is for messages that no consumer is known
@@ -30,11 +30,12 @@ import (
 // queue cause no traffic.
 
 const (
-	// deepBacklog is the number of pending messages above which a used-up idle report closes the gate.
-	// Otherwise the subscription would refuse the whole backlog after each report.
+	// deepBacklog is the number of pending messages above which a pool stops all dispatch when its
+	// idle report is used up. Otherwise it would examine and refuse the whole backlog after each
+	// report.
 	deepBacklog = 64
 	// stockTime is how much work a distant sender may keep here on purpose, to cover its round trips.
-	// Messages that are younger do not count as a surplus.
+	// While the oldest message is younger, that much work is not passed on to busy consumers.
 	stockTime = time.Second
 	// filterCost, for each pending message, is the least time between two searches of the queue for
 	// the selectors of an idle report.
@@ -47,18 +48,18 @@ const (
 
 // idleState is the state of a creditPool while it asks for idle reports.
 type idleState struct {
-	left     int  // of the last idle report
-	idle     bool // that report had an idle consumer
+	left     int  // how many more messages the last idle report allows
+	idle     bool // the last idle report had an idle consumer
 	only     idleFilter
-	filterAt time.Duration // see filterCost
-	spent    bool          // see deepBacklog
+	filterAt time.Duration // the earliest time to search the queue for new selectors
+	spent    bool          // the report is used up and the backlog is deep, so dispatch stops
 
 	missed   uint64 // the lowest sequence that was refused for lack of an idle report, or noSeq
-	filtered uint64 // the lowest that was refused by the idle report's selectors, or noSeq
+	filtered uint64 // the lowest sequence that the idle report's selectors refused, or noSeq
 
 	began    time.Duration
 	lastSent time.Duration
-	sent     int // since the last query
+	sent     int // the messages forwarded or claimed since the last query
 }
 
 // idleFilter has the selectors to which an idle report is limited. The zero value matches
@@ -109,7 +110,7 @@ func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
 	}
 	if s.idleReport == nil {
 		s.idleReport = &idleState{began: s.p.rt.Mono(), lastSent: s.p.rt.Mono()}
-		if s.slowStart { // its consumer may not wait for long
+		if s.slowStart { // a consumer in slow start may close soon
 			s.pollAfter(0)
 		} else {
 			s.pollLater()
@@ -181,16 +182,16 @@ func (s *creditPool) useIdleReport(e *queue.Entry) {
 	h.spent = h.left == 0 && forwarded && s.dest.Queue.Pending() > deepBacklog
 }
 
-// pollLater schedules the next query. The pause is short enough to replace a consumer's spare
-// message before it is needed, and an idle consumer waits for a small part of the time that the
-// messages have waited already. Many pools together ask no more often than one.
+// pollLater schedules the next query for an idle report. The pause is short enough to replace a
+// consumer's spare message in time, and is a small fraction of the time that the messages have
+// already waited. It grows with the number of pools, so that they query no more often than one.
 func (s *creditPool) pollLater() {
 	now := s.p.rt.Mono()
 	forIdle := (now - s.idleReport.began) / 8
 	forSpare := (now - s.idleReport.lastSent) / 2
 	least := minQueryPause * time.Duration(len(s.p.state.Get(s.dest).pools))
 	pause := max(min(forIdle, forSpare), least)
-	if network.IsBeyond(s.broker) { // the hub hears from all its spokes
+	if network.IsBeyond(s.broker) { // a query to a hub is costly, because all its spokes ask
 		pause = max(pause, forSpare)
 	}
 	s.pollAfter(min(pause, maxQueryPause))
@@ -212,7 +213,7 @@ func (s *creditPool) poll() {
 		return
 	}
 	asked := s.p.rt.Mono()
-	s.idleReport.sent = s.claims() // the query overtakes these, so its report will not count them
+	s.idleReport.sent = s.claims() // the query overtakes claimed entries, so the report omits them
 	s.ask(network.CapacityQuery{AsksIdle: true}, func(r network.CapacityReport, _ bool) {
 		s.onIdleReport(r, s.p.rt.Mono()-asked)
 		s.pollLater()
@@ -246,7 +247,7 @@ func (s *creditPool) onIdleReport(r network.CapacityReport, trip time.Duration) 
 	now := s.p.rt.Mono()
 	left, only := s.sizeIdleReport(r, creditTime(trip))
 	newSelectors := only != h.only.text
-	if newSelectors && only != noSelector && now < h.filterAt { // see filterCost
+	if newSelectors && only != noSelector && now < h.filterAt { // too soon to search again
 		left = 0
 	}
 	h.left = max(0, left-h.sent)
@@ -260,7 +261,7 @@ func (s *creditPool) onIdleReport(r network.CapacityReport, trip time.Duration) 
 		h.filtered = noSeq
 		h.spent = false
 		noReturn := rule != network.ReturnAllowed
-		movesGroups := s.dest.LeasesGroups() && noReturn != s.noReturn // see candidate.mayReturn
+		movesGroups := s.dest.LeasesGroups() && noReturn != s.noReturn // a group's owner may change
 		// The refusals under the old rule are recorded in neither missed nor filtered.
 		if s.rule != network.ReturnUnknown || movesGroups {
 			q.ConsumersChanged()
@@ -303,7 +304,7 @@ func (s *creditPool) sizeIdleReport(r network.CapacityReport, lasts time.Duratio
 	forDry := max(o.Count, min(surplus, o.Room))
 	allDry := r.Room == o.Room
 	if forAll > forDry && !allDry {
-		return forAll, noSelector // the selectors are only those of the dry consumers
+		return forAll, noSelector // the report has selectors only for consumers with nothing pending
 	}
 	return max(forAll, forDry), o.Selectors
 }
@@ -319,8 +320,8 @@ func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
 	n := int(min(d.Queue.Pending(), network.MaxRoom))
 	for _, c := range d.Consumers {
 		switch k := c.Capacity(d); {
-		case k.Dry: // it takes none of the pending messages
-		case k.Asked: // the one that would leave may be the only one that its next pull selects
+		case k.Dry: // this consumer takes none of the pending messages
+		case k.Asked: // this consumer pulls, and may select only the message that would leave
 			return 0
 		default:
 			n -= 1 + int(float64(k.PerHour)*within.Hours())
@@ -329,9 +330,9 @@ func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
 	return n
 }
 
-// localIdleReport returns the idle report of a queue's local consumers. A large prefetch counts as
-// 1, because the consumer that has it may select none of the messages that would come; a fast one
-// is served by its rate.
+// localIdleReport returns the idle report of a queue's local consumers. A large free prefetch
+// counts as 1, because its consumer may select none of the messages that would come. A fast
+// consumer gets more messages through the reported rate.
 func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network.CapacityReport) {
 	o := &r.Idle
 	o.Rule = ruleOf(d)
@@ -342,7 +343,7 @@ func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network
 	busyRoom := 0
 	for _, c := range d.Consumers {
 		k := capacityOf(c, d, hasRival)
-		if p.isBlocked(c) { // it is busy, whatever is left of its prefetch
+		if p.isBlocked(c) { // the consumer is busy, whatever is left of its prefetch
 			k.Free = 0
 			k.Asked = false
 		}
@@ -363,21 +364,21 @@ func (p *Peering) localIdleReport(d *dest.Destination, hasRival bool) (r network
 			ofBusy = append(ofBusy, c.Info().Selector)
 		}
 	}
-	// An idle consumer draws a message even from the consumers that wait for it. So the report must
-	// not ask for messages that only a busy consumer selects, or one that does not poll.
+	// A report of an idle consumer takes a message even from consumers that wait for it elsewhere. So
+	// the report must not ask for messages that only a busy or non-polling consumer selects.
 	if o.Count == 0 || slices.Contains(selectors, "") {
 		o.Room += busyRoom
 		selectors = append(selectors, ofBusy...)
 	}
 	pending := p.pendingPerBroker(d)
 	r.Room -= pending
-	// A bridge lets all messages cross for a selector on the delivery count, or on another header
-	// that the crossing may change. Two idle consumers could then pass one to and fro.
+	// A bridge lets all messages cross for a selector on the delivery count, or on another header that
+	// the crossing may change. Two idle consumers could then pass a message to and fro.
 	unfiltered := slices.ContainsFunc(selectors, func(s string) bool {
 		return strings.Contains(s, "JMS")
 	})
-	// Pending messages beside a dry consumer, which selects none of them, show that the route is wider
-	// than its selector. The route also carries messages for the consumers that are not in the report.
+	// Pending messages that an idle consumer does not select show that the route is wider than its
+	// selector. The route also carries messages for the consumers that are not in the report.
 	needsSelectors := pending > 0 || unfiltered || len(selectors) < len(d.Consumers)
 	oneTakesAll := slices.Contains(selectors, "")
 	if needsSelectors && !oneTakesAll {

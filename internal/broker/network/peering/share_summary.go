@@ -14,26 +14,26 @@ import (
 // other spokes, so the hub asks them which have idle consumers, and gives those the next messages.
 // One such sweep serves all spokes that ask at about that time.
 //
-// A spoke's idle consumers may take only some messages, and the hub cannot see that in its route if
-// a busy consumer there takes all. If only such spokes are idle, each sweep serves one of them in
-// turn, and the report has its selectors.
+// A spoke's idle consumers may have selectors, which the hub's route does not show if a busy
+// consumer on that spoke has none. If only such spokes are idle, each sweep serves one of them in
+// turn, and the hub's report has that spoke's selectors.
 
 const (
-	// sweepCost, for each route that is asked, is the least time between two sweeps of a queue.
+	// sweepCost, times the number of queried routes, is the least time between two sweeps of a queue.
 	sweepCost = time.Millisecond
-	// sweepSteps is how many times settleStep an idle report waits for the answers.
+	// sweepSteps, times settleStep, is how long a hub waits for its spokes' idle reports.
 	sweepSteps = 200
 )
 
-// sweep is one round of queries.
+// sweep is one round of queries in which a hub asks its spokes for idle consumers of a queue.
 type sweep struct {
-	next time.Duration // when another may begin
+	next time.Duration // when the next sweep may begin
 	open int           // unanswered queries
 
 	number    int  // counts the queue's sweeps
 	takesAll  bool // an idle consumer has no selector
 	selective []selectiveReport
-	selectors network.Selectors // of the one that has its turn
+	selectors network.Selectors // of the spoke that serveSelective has chosen
 }
 
 // selectiveReport is the idle report of a spoke whose idle consumers all have selectors.
@@ -42,7 +42,8 @@ type selectiveReport struct {
 	network.IdleReport
 }
 
-// serveSelective gives one of the selective spokes its turn, unless an idle consumer takes all.
+// serveSelective picks, in turn, one of the spokes whose idle consumers all have selectors. It
+// picks none if some idle consumer has no selector.
 func (w *sweep) serveSelective() {
 	if len(w.selective) > 0 && !w.takesAll {
 		slices.SortFunc(w.selective, func(a, b selectiveReport) int {
@@ -82,7 +83,8 @@ func (p *Peering) summaryIdleReport(to message.BrokerID, d *dest.Destination,
 	})
 }
 
-// beginSweep asks the routes that may be idle. A route without credit has work, and asks by itself.
+// beginSweep asks each pool's broker for its idle consumers. It skips a paced pool without credit,
+// whose consumers have work and which sends its own queries.
 func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 	w := &sweep{next: p.rt.Mono() + minQueryPause}
 	if last := p.state.Get(d).sweep; last != nil {
@@ -104,7 +106,7 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 			w.open--
 			s.swept = false
 			o := r.Idle
-			o.Count -= int(s.charged - before) // the messages that the report has not seen
+			o.Count -= int(s.charged - before) // subtract the messages that the report does not count
 			if o.Count > 0 && o.Selectors != noSelector {
 				s.idle = 0
 				w.selective = append(w.selective, selectiveReport{s, o})
@@ -124,7 +126,7 @@ func (s *creditPool) setIdle(n int, rule network.ReturnRule) {
 		return
 	}
 	s.credit = max(s.credit, n)
-	// A message that has visited the spoke would otherwise go to a busy one while the hub asks.
+	// Adopt the rule now, or a message that has visited this idle spoke would go to a busy spoke.
 	opens := rule == network.ReturnAllowed && s.rule != rule
 	if opens {
 		s.rule = rule

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Forwarding reports whether a bridge has messages on their way, or waits for room to take more. It
-// ignores those whose peer has confirmed nothing since a monotonic time.
+// Forwarding reports whether a bridge has messages in flight, or waiting to be forwarded. It
+// ignores the bridges whose peer has confirmed nothing since the given monotonic time.
 func (p *Peering) Forwarding(since time.Duration) bool {
 	return slices.ContainsFunc(p.subs.all(), func(n *subscription) bool {
 		return n.lastSettled >= since && n.hasWork()

@@ -26,31 +26,31 @@ type subscription struct {
 	members []message.Destination
 	perms   *access.Permissions
 	number  uint64        // in creation order
-	durable *dest.Durable // that it forwards, or nil
+	durable *dest.Durable // the durable subscription whose messages it forwards, or nil
 	cursors []cursor
 
-	congestible network.Congestible // its Sink, or nil
+	congestible network.Congestible // sub.Sink, if that reports congestion; otherwise nil
 
-	// One window covers all its destinations.
+	// One window of messages in flight covers all destinations of the subscription.
 	inFlight    int                // forwarded, or reserved to be forwarded
-	lastSettled time.Duration      // or the first forward after the window was empty; monotonic
-	delayed     []network.Delivery // in flight, but not passed to the bridge yet; see barrier
+	lastSettled time.Duration      // the last settlement, or the first forward after an empty window
+	delayed     []network.Delivery // in flight, but held until ActiveMQ knows a reply consumer
 	// The next fields share two words, because a broker can have very many subscriptions.
 	windowSize    int32
-	forwards      uint32 // counts its queue messages, and wraps around
-	answers       uint32 // counts the peer's answers to them, and wraps around
-	awaitsRelease bool   // its gate has closed for dest.Durable.Hold
+	forwards      uint32 // counts the forwarded queue messages, and wraps around
+	answers       uint32 // counts the settled messages, and wraps around
+	awaitsRelease bool   // Gate has refused because dest.Durable.Hold pauses the subscription
 	linkFull      bool   // the bridge takes no more until Settle or Ready
-	isHeldByTTL   bool   // it has refused a message for the messageTTL; see distancesChanged
-	awaitsLocal   bool   // it has left such a message to the local consumers; see awaitConsumers
-	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
+	isHeldByTTL   bool   // a TTL has held a message back; distancesChanged then wakes n
+	awaitsLocal   bool   // a message past its TTL was left to a local consumer without a selector
+	// byQueue counts inFlight for each queue. It is nil unless the subscription has SeveralQueues.
 	byQueue map[message.Destination]int
 
 	topics        []*dest.Destination
 	backlog       dest.Backlog
-	startSequence int64                         // the broker sequence when it was created
-	topicRefs     uint64                        // numbers the topic messages that it forwards
-	topicInFlight map[message.Destination]int64 // by topic
+	startSequence int64                         // the broker sequence when n was created
+	topicRefs     uint64                        // numbers the forwarded topic messages
+	topicInFlight map[message.Destination]int64 // unconfirmed messages, by topic
 	topicLost     map[message.Destination]int64 // messages that may not have reached the peer
 }
 
@@ -214,7 +214,7 @@ func (n *subscription) attach(d *dest.Destination) {
 	d.CursorAttached(c.Cursor)
 }
 
-// applyDemand passes to a queue what follows from the remote consumers.
+// applyDemand updates a queue's cursor from the subscription's RemoteDemand.
 func (n *subscription) applyDemand(c cursor) {
 	c.Ungrouped = n.p.leadsToOwners(n.sub) && c.dest.LeasesGroups()
 	if n.sub.Routed && len(n.sub.Info.BrokerPath) > 1 {
@@ -264,7 +264,7 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 	if demand.Routed != old.Routed {
 		p.topics.RoutesChanged(n.sub.Info.Destination)
 	}
-	if !p.channels.RelaysRoutes() { // All paths lead through the only peer, which cannot use them.
+	if !p.channels.RelaysRoutes() { // This broker has one peer, which has no use for new paths.
 		old.Paths = demand.Paths
 	}
 	if demand != old {
@@ -365,7 +365,7 @@ func (p *Peering) CloseSlow(e *policy.Entry, report func(d *dest.Destination, te
 	}
 }
 
-// checkSlow is like consumer.Consumer.CheckSlow.
+// checkSlow returns a destination with policy e, and why its slowConsumerStrategy closes n, or "".
 func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why string) {
 	pending := n.backlog.Len() > 0
 	for _, c := range n.cursors {

@@ -30,7 +30,7 @@ func newIndex() index {
 		timeouts: map[message.BrokerID]map[time.Duration]int{}}
 }
 
-// indexedNames leaves out a peer's subscription to advisory topics, which are no destinations.
+// indexedNames returns the names to index n under. A peer's advisory subscription has none.
 func (n *subscription) indexedNames() []message.Destination {
 	if len(n.members) == 1 && n.members[0].IsAdvisory() && !n.sub.Static {
 		return nil

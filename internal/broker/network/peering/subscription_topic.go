@@ -32,13 +32,13 @@ func (n *subscription) Publish(topic *dest.Destination, m *message.Message) {
 // Republish implements dest.Bridge.
 func (n *subscription) Republish(topic *dest.Destination, m *message.Message) {
 	if n.sub.Addresser != nil && len(m.BrokerPath) > 0 && m == topic.Retained() {
-		// The retained message is another broker's.
+		// The retained message came from another broker, so address it to this route's broker only.
 		m = topicroutes.WithTargets(m, []message.BrokerID{cmp.Or(n.origin(), n.sub.Peer)})
 	}
 	n.offer(topic, m, 0)
 }
 
-// Missed implements dest.Bridge. A routed subscription gets such messages from relay instead.
+// Missed implements dest.Bridge. A routed subscription gets missed messages from topicroutes.
 func (n *subscription) Missed(sequence int64) bool {
 	return n.startSequence >= sequence && n.sub.Addresser == nil
 }

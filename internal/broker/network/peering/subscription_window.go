@@ -9,7 +9,7 @@ import (
 // of it, and stop the others. Each queue may therefore have a few forwards in flight even while the
 // window is full.
 
-// reserveDivisor gives the part of the window that each queue may always use.
+// Each queue may always have the window divided by reserveDivisor in flight.
 const reserveDivisor = 8
 
 // windowIsOpen reports whether the subscription may forward another message of some destination.
@@ -35,8 +35,8 @@ func (n *subscription) countForward(queue message.Destination, change int) {
 	}
 }
 
-// uncountClaim is countForward for a claim that ends. If no Take follows, nothing else would wake a
-// queue that is below its reserve again.
+// uncountClaim removes a claimed entry from its queue's part of the window, and wakes a queue that
+// has room again. If no Take follows, nothing else would wake that queue.
 func (n *subscription) uncountClaim(queue message.Destination) {
 	n.countForward(queue, -1)
 	if n.byQueue != nil && n.byQueue[queue] == n.reserve()-1 {

@@ -10,10 +10,11 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// If two one-way bridges connect this broker and ActiveMQ, a request crosses ours while the
-// advisory of its reply consumer crosses theirs. ActiveMQ refuses or drops a reply that is faster
-// than that advisory. The request therefore waits until the peer has answered a keep-alive that was
-// sent after the advisory. A Hopwire peer makes the reply wait instead; see package ingress.
+// If two one-way bridges connect this broker and ActiveMQ, a request crosses this broker's bridge
+// while the advisory of its reply consumer crosses ActiveMQ's. ActiveMQ refuses or drops a reply
+// that overtakes that advisory. The request therefore waits until the peer has answered a
+// keep-alive sent after the advisory. A Hopwire peer makes the reply wait instead (package
+// ingress).
 
 // barrierTimeout is how long a request waits for the keep-alive's answer.
 const barrierTimeout = time.Second
@@ -21,12 +22,13 @@ const barrierTimeout = time.Second
 // barrier tracks how far an ActiveMQ peer has read the advisories of temporary destinations, in
 // units of dest.Registry.TempGeneration.
 type barrier struct {
-	read, asked uint64     // they differ while a keep-alive is unanswered
-	timer       loop.Timer // nil if requests do not wait for that keep-alive
+	read, asked uint64     // generations confirmed and requested; equal unless a keep-alive is open
+	timer       loop.Timer // nil unless requests wait for the answer to a keep-alive
 	waiting     []*subscription
 }
 
-// forward passes a delivery to the bridge, unless it or an earlier one must wait for a barrier.
+// forward passes a delivery to the bridge, unless it or an earlier delivery must wait until
+// ActiveMQ knows the consumer of its JMSReplyTo.
 func (n *subscription) forward(x network.Delivery) {
 	if len(n.delayed) > 0 || x.Message.ReplyTo.IsTemp() && n.awaitBarrier(x.Message.ReplyTo) {
 		n.delayed = append(n.delayed, x)
@@ -69,7 +71,7 @@ func (b *Inbound) KeepAliveAnswered() {
 	b.barrier.release()
 }
 
-// barrierTimedOut releases the requests. None waits for this connection until it has answered.
+// barrierTimedOut releases the waiting requests. No more wait until the keep-alive is answered.
 func (b *Inbound) barrierTimedOut() {
 	b.p.rt.Count(message.TempUnseen)
 	b.barrier.release()
