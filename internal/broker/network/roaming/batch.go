@@ -6,7 +6,7 @@ import "hopwire/internal/domain/message"
 // claims all the sessions that it keeps for that broker. Such claims share one command on each
 // link, and the receiver handles them as if they had come one by one.
 
-// idStep is the distance between the IDs in a batch. It keeps them odd, as newID makes them.
+// idStep is the difference between consecutive IDs in a batch of claims. It keeps the IDs odd.
 const idStep = 2
 
 // maxBatchBytes limits the client ids and logins of a batch, which a client can make long.
@@ -14,13 +14,13 @@ const maxBatchBytes = 64 << 10
 
 type batch struct {
 	isOpen bool
-	links  []*neighbour // those that may have unsent claims
-	floods int          // for channels.Table.NoteFlood, whose check must not overtake them
+	links  []*neighbour // the links that may have unsent claims
+	floods int          // calls of channels.Table.NoteFlood, deferred until the claims are sent
 }
 
 // unsentClaims is a link's command that is not sent yet, so that further claims can be added to it.
 type unsentClaims struct {
-	*command // nil if there is none
+	*command // nil if no claim waits
 	bytes    int
 }
 
@@ -42,9 +42,10 @@ func (w *Network) inBatch(f func()) {
 	}
 }
 
-// addToBatch adds a flooded claim to the open batch. If it returns false, the caller must send x.
+// addToBatch adds a flooded claim to the command that inBatch will send to a neighbour. If it
+// returns false, the caller must send x.
 func (w *Network) addToBatch(n *neighbour, x *command) bool {
-	// Releases that send no lists of direct peers would read only the first claim.
+	// An older release, recognized by not listing its direct peers, would read only the first claim.
 	if !w.batch.isOpen || x.Claim == nil || x.Echo || !w.channels.SendsLists(n.Peer) {
 		return false
 	}

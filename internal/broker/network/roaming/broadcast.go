@@ -11,13 +11,13 @@ import (
 
 // A broadcast is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
 // each link it follows the advisories that were published before it. Its echo therefore says that
-// the brokers which can be reached know this broker's consumers. It may also carry a request.
+// all reachable brokers know this broker's consumers. It may also carry a client's request.
 
-// broadcast is the JSON form. Each link confirms its own copy, by the ID of the command.
+// broadcast is the JSON form of a broadcast. Each link confirms its own copy, by command.ID.
 type broadcast struct {
-	Key     uint64          `json:"key"` // the same in all copies
+	Key     uint64          `json:"key"` // identifies the broadcast; the same in all copies
 	Request json.RawMessage `json:"request,omitempty"`
-	Users   []user          `json:"users,omitempty"` // see Request.Users
+	Users   []user          `json:"users,omitempty"` // whose permissions limit the request
 
 	// Late replaces Request in a broadcast that has waited for an absent broker. It has its own JSON
 	// key because 0.5.0 ignores Time, and would also remove the jobs that were scheduled after the
@@ -26,15 +26,15 @@ type broadcast struct {
 	// Time is when the request was made, and Clock the sender's present time, in ms since 1970.
 	Time  int64 `json:"time,omitempty"`
 	Clock int64 `json:"clock,omitempty"`
-	// Lead is how far the network clock is ahead of Clock, in ms. Releases before 0.7.0 send none.
+	// Lead is how far the brokers' shared clock is ahead of Clock, in ms; nil before release 0.7.0.
 	Lead *int64 `json:"lead,omitempty"`
 
 	// IsProbe means that the broadcast goes only along command.To. Releases before 0.7.0 flood it.
 	IsProbe bool `json:"probe,omitempty"`
 
-	// Fetch is the destination of a consumer for which a message is wanted; see fetch.go.
+	// Fetch, if set, names the queues from which a polling consumer wants a message.
 	Fetch   string `json:"fetch,omitempty"`
-	isAimed bool   // it is this broker's fetch, and goes only to some neighbours
+	isAimed bool   // this broker has begun the fetch, and sends it only to some neighbours
 }
 
 func (b *broadcast) text() json.RawMessage {
@@ -50,8 +50,8 @@ func (w *Network) setClock(b *broadcast) {
 	b.Lead = new(w.channels.Clock.LeadMs())
 }
 
-// convertTime converts the Time of a neighbour's broadcast to this broker's wall clock, by which
-// its jobs are dated.
+// convertTime converts the Time of a neighbour's broadcast to this broker's wall clock, which also
+// dates this broker's scheduled jobs.
 func (w *Network) convertTime(from *neighbour, b *broadcast) {
 	if b.Time == 0 {
 		return
@@ -61,7 +61,7 @@ func (w *Network) convertTime(from *neighbour, b *broadcast) {
 		clock.Follow(time.UnixMilli(b.Clock + *b.Lead).UnixMicro())
 		b.Time += *b.Lead - clock.LeadMs()
 	} else {
-		// The time never becomes later, because a clock that is ahead cannot be told from a slow link.
+		// Never move the time forward: a sender's clock that is behind looks the same as a slow link.
 		b.Time -= max(0, b.Clock-w.rt.Wall())
 	}
 	w.setClock(b)
@@ -79,10 +79,10 @@ func userOf(p *message.Principal) user { return user{p.User, p.Groups, p.Names} 
 // Request is a client's request that another broker has passed on.
 type Request struct {
 	Text []byte // JSON
-	// Users are the client and the users of the links on the way, as far as their brokers have
-	// authorization. The request may do only what all of them may.
+	// Users are the client and the users of the links on the way, except on brokers without
+	// authorization. The request may do only what all these users may.
 	Users []message.Principal
-	// IsLate means that the request has waited for an absent broker. It then concerns only what is
+	// IsLate means that the request has waited for an absent broker. It then applies only to jobs
 	// older than MadeAt, which is in milliseconds since 1970 on this broker's clock.
 	IsLate bool
 	MadeAt int64
@@ -91,24 +91,24 @@ type Request struct {
 // RequestHandler executes a request, and calls done when that is durable or has failed.
 type RequestHandler func(r Request, done func(failed bool))
 
-// Advisories is the publisher of the advisories, which carry demand.
+// Advisories is the publisher of the advisories that tell peers about this broker's consumers.
 type Advisories interface {
 	// WhenAdvertised calls f in a later event, when the advisories so far have been sent to a peer.
 	WhenAdvertised(peer message.BrokerID, f func())
-	// SentToSpoke counts the advisories for a peer that has no other peer.
+	// SentToSpoke counts the advisories sent to a peer, if the peer is a spoke: it has no other peer.
 	SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bool)
 }
 
 type broadcasts struct {
 	advisories Advisories
-	handle     RequestHandler // may be nil
-	serveFetch FetchHandler   // may be nil
-	waiting    []func(bool)   // for the echo of the next broadcast
+	handle     RequestHandler // executes other brokers' requests; may be nil
+	serveFetch FetchHandler   // serves other brokers' fetches; may be nil
+	waiting    []func(bool)   // the callbacks of WhenKnown that share the next broadcast
 }
 
 // spokeBroadcast is the latest broadcast without a request that has been sent to a spoke.
 type spokeBroadcast struct {
-	advisories uint64 // how many it follows
+	advisories uint64 // how many advisories the spoke had been sent before this broadcast
 	confirmed  bool
 	waiting    []func(incomplete bool)
 }
@@ -119,9 +119,8 @@ func (w *Network) SetAdvisories(a Advisories) { w.broadcasts.advisories = a }
 // HandleRequests sets the receiver of other brokers' calls of Spread.
 func (w *Network) HandleRequests(h RequestHandler) { w.broadcasts.handle = h }
 
-// WhenKnown calls done when the other brokers know the consumers that this broker has now, or when
-// one of them is silent, which makes the echo incomplete. The calls of one loop iteration share a
-// broadcast.
+// WhenKnown calls done when the other brokers know the consumers that this broker has now. If a
+// broker is unresponsive, incomplete is true. The calls of one loop iteration share a broadcast.
 func (w *Network) WhenKnown(done func(incomplete bool)) {
 	if len(w.links) == 0 {
 		done(false)
@@ -142,10 +141,10 @@ func (w *Network) WhenKnown(done func(incomplete bool)) {
 	})
 }
 
-// Spread has each other broker execute a client's request, which is JSON. as is nil if this broker
-// has no authorization. If madeAt is not 0, it is the request's time in milliseconds since 1970,
-// and the brokers that are away get the request when they return (missed.go). incomplete says that
-// a linked broker has failed, or has not answered in time.
+// Spread has each other broker execute a client's request, which is JSON. as is the client, or nil
+// if this broker has no authorization. If madeAt is not 0, it is the request's time in ms since
+// 1970, and absent brokers get the request when they return. incomplete says that a linked broker
+// has failed, or has not answered in time.
 func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
 	done func(incomplete bool)) {
 	x := w.newBroadcast()
@@ -163,8 +162,8 @@ func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
 	w.passBroadcast(x, nil, confirm)
 }
 
-// Probe makes a round trip along a route, behind the messages on its links. It calls done with
-// true if the route is broken or silent, and may call it before it returns.
+// Probe makes a round trip along a route, behind the messages on its links. It calls done with true
+// if the route is broken or unresponsive, and may call done before it returns.
 func (w *Network) Probe(to Route, done func(incomplete bool)) {
 	x := w.newBroadcast()
 	x.Broadcast.IsProbe = true
@@ -179,7 +178,7 @@ func (w *Network) probeAlong(x command, path []message.BrokerID, done func(incom
 	switch n := w.linkTo(path[0]); {
 	case n == nil || !n.mayCross(&x):
 		done(true)
-	case n.Level < network.RoamingLevel: // it knows no broadcasts, so the round trip ends here
+	case n.Level < network.RoamingLevel: // the peer knows no broadcasts, so the round trip ends here
 		done(false)
 	default:
 		x.ID = w.newID()
@@ -203,8 +202,8 @@ func (w *Network) passBroadcast(x *command, leftOut []message.BrokerID, done fun
 			done(incomplete)
 			return
 		}
-		// The other neighbours now advertise the routes that the lost peers have had from this broker.
-		// The repeat follows those advisories.
+		// Some peers have not confirmed. Repeat the broadcast through the other neighbours, behind the
+		// advisories with which those now announce this broker's consumers to the lost peers.
 		again, to := w.address(x, w.broadcastAudience(x), d.lost)
 		again.IsCovered = false
 		again.Repeats = w.newID()
@@ -246,8 +245,8 @@ func collect(done func(incomplete bool)) (confirm func(incomplete bool), calls *
 	}, calls
 }
 
-// followAdvisories is sendBroadcast, but spares a spoke a broadcast that follows no new advisory. A
-// hub would otherwise send one to every spoke for each subscription on any of them.
+// followAdvisories is like sendBroadcast, but skips a spoke that has had no advisory since its last
+// broadcast. A hub would otherwise broadcast to every spoke for each subscription on any spoke.
 func (w *Network) followAdvisories(n *neighbour, x *command, d *detour, done func(bool)) {
 	count, isSpoke := w.broadcasts.advisories.SentToSpoke(n.Peer)
 	switch last := n.lastBroadcast; {
@@ -257,7 +256,7 @@ func (w *Network) followAdvisories(n *neighbour, x *command, d *detour, done fun
 		next := &spokeBroadcast{advisories: count, waiting: []func(bool){done}}
 		n.lastBroadcast = next
 		w.sendBroadcast(n, *x, d, func(incomplete bool) {
-			next.confirmed = true // a spoke that is silent delays no further subscription for them
+			next.confirmed = true // even if incomplete, so that an unresponsive spoke delays only once
 			for _, done := range next.waiting {
 				done(incomplete)
 			}
@@ -276,8 +275,8 @@ func (w *Network) sendBroadcast(n *neighbour, x command, d *detour, done func(in
 	w.broadcasts.advisories.WhenAdvertised(n.Peer, func() { n.send(&x) })
 }
 
-// onBroadcast handles a neighbour's broadcast, and confirms it when the brokers behind this one
-// have.
+// onBroadcast handles a neighbour's broadcast, and confirms it once the brokers that it is passed
+// on to have confirmed it.
 func (w *Network) onBroadcast(from *neighbour, x *command) (valid bool) {
 	if x.ID == 0 || !x.Echo || len(x.Broadcast.Users) > maxHops {
 		return false
@@ -295,7 +294,7 @@ func (w *Network) onBroadcast(from *neighbour, x *command) (valid bool) {
 	}
 	isFirst, isBest := w.rankBroadcast(from, x)
 	if x.Broadcast.text() != nil {
-		if !w.rt.Roaming { // this broker's clients and jobs are its own
+		if !w.rt.Roaming { // without roamingClients, other brokers' requests do not apply here
 			return true
 		}
 		if as := from.Permissions.Principal(); as != nil {
@@ -349,7 +348,8 @@ func (w *Network) rankBroadcast(from *neighbour, x *command) (isFirst, isBest bo
 	return !seen, true
 }
 
-// afterDemand is network.Channel.AfterDemand, also for a link that brings no advisories.
+// afterDemand calls f once this broker has passed on the neighbour's advisories of the consumers on
+// origin. On a link that brings no advisories, it calls f at once.
 func (n *neighbour) afterDemand(origin message.BrokerID, f func()) {
 	if n.AfterDemand == nil {
 		f()

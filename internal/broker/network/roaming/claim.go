@@ -13,11 +13,11 @@ import (
 
 // AnswerTime is how long a broker may take for its own answer to a claim. After that time it
 // confirms the claim as incomplete, so that its full disk does not keep the client out elsewhere.
-// Releases before 0.7.0 wait no longer for the whole echo.
+// In releases before 0.7.0, this time limits the whole echo.
 const AnswerTime = 2 * time.Second
 
-// ConnectTime orders the connections of one client id. It is the network's time of the connect in
-// milliseconds, followed by 16 bits that tell brokers apart. 0 is older than all others.
+// ConnectTime orders the connections of one client id. It is the time of the connect on the
+// brokers' shared clock in ms, followed by 16 bits that tell brokers apart. 0 is the oldest.
 type ConnectTime int64
 
 const (
@@ -59,10 +59,10 @@ type State string
 
 // The states.
 const (
-	Connecting State = "connecting" // a CONNECT waits for the echo
+	Connecting State = "connecting" // an MQTT CONNECT or a login waits for the claim's echo
 	Connected  State = "connected"
 	Offline    State = "offline"
-	Left       State = "left" // it has moved away, and ConnectTime is that of its successor
+	Left       State = "left" // the client has moved; ConnectTime is that of its new connection
 	Ended      State = "ended"
 )
 
@@ -72,25 +72,25 @@ type Claim struct {
 	Login       string      `json:"login,omitempty"` // the user's name
 	State       State       `json:"state"`
 	ConnectTime ConnectTime `json:"stamp,omitempty"`
-	// Born is the connect time of the latest known clean start, which has ended all older sessions.
+	// Born is the connect time of the client's latest known clean start, which ends older sessions.
 	Born ConnectTime `json:"born,omitempty"`
 	// Age is how long the connection has been open, if the state is Connected.
 	Age time.Duration `json:"age,omitempty"`
 	// Native means that the session was created before its broker could move sessions.
 	Native bool `json:"native,omitempty"`
-	// Will is the WillTopic of the connection, or 0.
+	// Will is the hash of the connection's will topic (WillTopic), or 0 if it has no will.
 	Will uint64 `json:"will,omitempty"`
 	// Ending is set if the state is Left, and the broker wants to delete the session.
 	Ending *Ending `json:"ending,omitempty"`
 	// User, if set, is a user whose permission to take the session has not been checked yet. Only a
 	// session of the same user moves for such a claim.
 	User string `json:"user,omitempty"`
-	// For names an absent neighbour that has the session, and for which the broker keeps messages.
+	// For names an absent neighbour that has the session. The claiming broker keeps messages for it.
 	For message.BrokerID `json:"for,omitempty"`
 	// Connection is set if the claim is for the client id alone (package clientids).
 	Connection *Connection `json:"connection,omitempty"`
-	// Refuses is the connect time of the login that an open connection answers with this claim, or 0.
-	// Releases before 0.7.0 send none.
+	// Refuses is set if this claim refuses another broker's login, because the client id is in use. It
+	// is the connect time of that login. Releases before 0.7.0 do not send it.
 	Refuses ConnectTime `json:"refuses,omitempty"`
 }
 
@@ -98,16 +98,16 @@ type Claim struct {
 type Connection struct {
 	ID      message.ConnectionID `json:"id"`
 	Address string               `json:"address,omitempty"`
-	Broker  string               `json:"broker,omitempty"` // its name
+	Broker  string               `json:"broker,omitempty"` // the name of the connection's broker
 	// Resumes means that a failover client has lost an earlier connection with this ID.
 	Resumes bool `json:"resumes,omitempty"`
-	Steals  bool `json:"steals,omitempty"` // its transport connector has allowLinkStealing
+	Steals  bool `json:"steals,omitempty"` // the transport connector has allowLinkStealing
 }
 
 // Ending asks whether messages are still on their way to a session's durable subscriptions.
 type Ending struct {
 	Topics []string      `json:"topics,omitempty"`
-	Age    time.Duration `json:"age,omitempty"` // of the session on that broker
+	Age    time.Duration `json:"age,omitempty"` // the session's age on the asking broker
 }
 
 func (c *Claim) valid() bool {
@@ -118,29 +118,29 @@ func (c *Claim) valid() bool {
 func hashOf(parts ...string) uint64 {
 	h := fnv.New64a()
 	for _, p := range parts {
-		_, _ = h.Write(append([]byte(p), 0)) // it never fails
+		_, _ = h.Write(append([]byte(p), 0)) // writing to a hash never fails
 	}
 	return h.Sum64()
 }
 
 // echo is the state of a flooded command while this broker waits for its neighbours' confirmations.
 type echo struct {
-	waiting    []message.BrokerID // one for each link
+	waiting    []message.BrokerID // the peers that have not confirmed, once for each link
 	waits      []peerWait
 	incomplete bool
 	done       func(incomplete bool)
 	detour     *detour // nil unless the command is repeated around a link that fails
 }
 
-// peerWait is the wait on one link. A peer confirms over its newest link, so the waits on all its
-// links last until its last confirmation.
+// peerWait is an echo's timeout on one link. A peer confirms over its newest link, so the timeouts
+// on all its links run until its last confirmation.
 type peerWait struct {
 	peer message.BrokerID
 	wait *channels.Wait
 }
 
-// Flood sends a claim to the brokers that may hold its client id. It returns false if there is
-// none. Otherwise it calls done, unless that is nil, when all have answered or are silent.
+// Flood sends a claim to the brokers that may hold its client id, and returns false if there are
+// none. Otherwise it calls done, if not nil, when each broker has answered or is unresponsive.
 // incomplete says that a broker objects (Sessions.HasObjection), or has not answered.
 func (w *Network) Flood(c Claim, done func(incomplete bool)) (sent bool) {
 	if !w.joined {
@@ -176,7 +176,7 @@ func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
 }
 
 // await collects the confirmations of a claim or a broadcast from the links sentTo, if the command
-// asks for an echo. d may be nil.
+// asks for an echo. d, which may be nil, records the peers that fail to confirm.
 func (w *Network) await(x *command, sentTo []*neighbour, d *detour,
 	done func(incomplete bool)) (sent bool) {
 	if !x.Echo || len(sentTo) == 0 {
@@ -207,8 +207,8 @@ func (e *echo) watch(n *neighbour, x *command, giveUp func()) {
 	e.waits = append(e.waits, peerWait{peer: n.Peer, wait: wait})
 }
 
-// doubtPathBack is called when one of a peer's links is silent. The peer may be using that link to
-// confirm for its other links, so an echo waits only briefly for those confirmations.
+// doubtPathBack is called when one of a peer's links is unresponsive. The peer may be sending all
+// its confirmations over that link, so the echo waits only AnswerTime longer for them.
 func (w *Network) doubtPathBack(silent *neighbour, id uint64) {
 	isAwaited := func() bool {
 		return w.echoes[id] != nil && slices.Contains(w.echoes[id].waiting, silent.Peer)
@@ -257,10 +257,10 @@ func (w *Network) echoed(id uint64, peer message.BrokerID, incomplete bool) {
 	}
 }
 
-// onFlood handles a flooded claim. It passes a second copy on only if that can go further.
+// onFlood handles a flooded claim. It passes a duplicate on only if that has more hops left.
 func (w *Network) onFlood(from *neighbour, x *command) {
 	c := x.Claim
-	unanswered := 2 // the neighbours together, and this broker's sessions
+	unanswered := 2 // one for all neighbours together, and one for this broker's sessions
 	incomplete := false
 	confirm := func(more bool) {
 		unanswered--
@@ -274,7 +274,8 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 	}
 	left := x.Hops - len(x.Path)
 	before, seen := w.seen.get(x.ID)
-	// With a TTL, the first copy may have come by a longer path. An id has only one echo at a time.
+	// With a TTL, the first copy may have come by a longer path, and had fewer hops left. But a claim
+	// is not passed on again while its first echo is still open.
 	goesFurther := before < left && x.Hops < maxHops && w.echoes[x.ID] == nil
 	isPassedOn := false
 	if !seen || goesFurther {
@@ -285,7 +286,7 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 		confirm(false)
 	}
 	if x.Repeats != 0 && !seen {
-		// The first copy may still arrive, when its link recovers. It must then count as seen.
+		// This claim repeats one whose link failed. If the original still arrives, it must count as seen.
 		if _, seen = w.seen.get(x.Repeats); !seen {
 			w.seen.put(x.Repeats, left)
 		}

@@ -21,18 +21,18 @@ const (
 	maxHops         = 64
 )
 
-// command is the JSON of a command. It has one of the fields of the first group.
+// command is the JSON form of a command. Exactly one of the fields from Role to Reply is set.
 type command struct {
 	Role      role            `json:"role,omitempty"`
-	Release   string          `json:"release,omitempty"` // a client id
-	Resync    uint64          `json:"resync,omitempty"`  // a random id
-	Echoed    uint64          `json:"echoed,omitempty"`  // the ID of a claim
+	Release   string          `json:"release,omitempty"` // a client id to stop sending claims for
+	Resync    uint64          `json:"resync,omitempty"`  // id of a request to repeat all claims
+	Echoed    uint64          `json:"echoed,omitempty"`  // confirms the flooded command with this ID
 	Claim     *Claim          `json:"claim,omitempty"`
 	Payload   json.RawMessage `json:"note,omitempty"`   // a session message
-	Broadcast *broadcast      `json:"notice,omitempty"` // from network.RoamingLevel
-	Reply     json.RawMessage `json:"reply,omitempty"`  // of 0.5.0 about message groups; ignored
+	Broadcast *broadcast      `json:"notice,omitempty"` // sent from network.RoamingLevel on
+	Reply     json.RawMessage `json:"reply,omitempty"`  // sent only by release 0.5.0; ignored
 
-	Incomplete bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
+	Incomplete bool `json:"doubt,omitempty"` // with Echoed: a broker objected or did not answer
 	// Others is sent with Role. It lists the brokers whose subscriptions the sender cannot pass on, so
 	// that a receiver which is starting waits for those brokers itself (start.go).
 	Others []message.BrokerID `json:"others,omitempty"`
@@ -40,7 +40,7 @@ type command struct {
 	// such broadcasts that remain, including this one.
 	Missed int `json:"missed,omitempty"`
 
-	// The remaining fields address a command. One that has an ID is flooded; others travel along To.
+	// The remaining fields address a command. A command with an ID is flooded; others travel along To.
 	ID   uint64             `json:"id,omitempty"`
 	Echo bool               `json:"echo,omitempty"`
 	To   []message.BrokerID `json:"to,omitempty"`   // the brokers after the receiver
@@ -49,10 +49,10 @@ type command struct {
 	// Reads has the readable topics of each link on the path whose user may not read all topics.
 	Reads [][]string `json:"reads,omitempty"`
 
-	// IsCovered means that the sender's direct peers get a flood without the receiver's help; see
-	// channels.Table.Covers. Releases before 0.7.0 neither read it nor pass it on.
+	// IsCovered means that the sender has reached all its direct peers, so the receiver need not pass
+	// the flood on to them. Releases before 0.7.0 neither read the flag nor pass it on.
 	IsCovered bool `json:"covered,omitempty"`
-	// More are the further claims of a batch, which share the For of Claim; see batch.go.
+	// More holds further claims that are sent in this command. They all have the same For as Claim.
 	More []Claim `json:"more,omitempty"`
 	// Repeats is set in a flood that is repeated around a failed link (flood.go). It is the ID of the
 	// first copy for a claim, and random for a broadcast.
@@ -61,10 +61,10 @@ type command struct {
 
 // Route is the path back to the broker that sent a claim or a session message.
 type Route struct {
-	Path []message.BrokerID // from a neighbour to that broker
-	// Flooded means that the claim was for all brokers, and not an answer to this one.
+	Path []message.BrokerID // begins with a neighbour and ends with the sending broker
+	// Flooded means that the claim was for all brokers, and not an answer to this broker.
 	Flooded bool
-	// Link is the link on which a session message arrived. Parallel links can reorder those.
+	// Link is the link on which a session message arrived. Parallel links can reorder such messages.
 	Link  *channels.Link
 	reads [][]string
 }
@@ -91,7 +91,7 @@ func topicNamed(name string) message.Destination {
 }
 
 func (x *command) encode() string {
-	encoded, _ := json.Marshal(x) // its raw fields come from json.Marshal, and the rest cannot fail
+	encoded, _ := json.Marshal(x) // the raw fields come from json.Marshal, and the rest cannot fail
 	return string(encoded)
 }
 
@@ -102,8 +102,8 @@ func (n *neighbour) sendText(text string) {
 	n.SendInParts(string(n.scope), text, channels.Independent)
 }
 
-// sendBehindMessages sends a command that must not pass a large message. Later commands may pass
-// this one, so it must be short enough to need no parts.
+// sendBehindMessages sends a command that must not overtake a large message on the link. Later
+// commands may overtake this command, so it must be short enough not to be fragmented.
 func (n *neighbour) sendBehindMessages(x *command) {
 	n.sendUnsent()
 	n.SendInParts(string(n.scope), x.encode(), message.Order{FollowsAll: true})
@@ -114,7 +114,7 @@ func (n *neighbour) confirm(x *command, incomplete bool) {
 	echo := &command{Echoed: x.ID, Incomplete: incomplete}
 	isProbe := x.Broadcast != nil && x.Broadcast.IsProbe
 	isEnding := x.Claim != nil && x.Claim.Ending != nil
-	if isProbe || isEnding { // both ask whether messages are still on their way
+	if isProbe || isEnding { // these commands ask whether messages are still on their way
 		n.sendBehindMessages(echo)
 	} else {
 		n.send(echo)
@@ -129,7 +129,7 @@ func (n *neighbour) pass(x *command) {
 }
 
 func (n *neighbour) mayCross(x *command) bool {
-	if x.Resync != 0 { // it has no path
+	if x.Resync != 0 { // a resync request has no path or hop limit
 		return true
 	}
 	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer)
@@ -186,7 +186,8 @@ func (w *Network) sendAlong(x *command, path []message.BrokerID) {
 func (w *Network) receive(l *channels.Link, body string) (valid bool) {
 	n := w.byLink[l]
 	if n == nil {
-		// The link takes no part. A role gets no answer, or two such brokers would never stop.
+		// The link is outside this network's scope. Do not refuse a role command: the refusal is itself a
+		// role, so two such brokers would answer each other for ever.
 		if !strings.HasPrefix(body, channels.LastPart+`{"role"`) {
 			w.refuse(l)
 		}
@@ -224,7 +225,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	return true
 }
 
-// arrive adds a link to the route of a command, and then handles it or passes it on.
+// arrive adds the link that a command came over to its path, and then handles or relays it.
 func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	w.missed.noteSender(from, x)
 	x.Path = slices.Insert(x.Path, 0, from.Peer)
@@ -242,9 +243,9 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 		return w.onBroadcast(from, x)
 	case x.Claim != nil && x.ID != 0:
 		return w.onClaims(from, x)
-	case len(x.To) > 0: // it is for a broker further on
+	case len(x.To) > 0: // the command is for a broker further on
 		w.sendAlong(x, x.To)
-	case x.Claim != nil: // an Answer, which is not confirmed
+	case x.Claim != nil: // a claim from Network.Answer, which needs no confirmation
 		w.remember(x.Claim)
 		w.sessions.Claimed(x.Claim, x.route(), func() {})
 	default:
@@ -255,10 +256,10 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	return true
 }
 
-// IsNeighbour reports whether a link to a peer takes part.
+// IsNeighbour reports whether a peer has an open link that takes part in this network's scope.
 func (w *Network) IsNeighbour(peer message.BrokerID) bool { return w.linkTo(peer) != nil }
 
-// IsKnown reports whether a peer is linked or away.
+// IsKnown reports whether a peer is linked, or is disconnected and expected back.
 func (w *Network) IsKnown(peer message.BrokerID) bool { return w.Directory().Counts(peer) }
 
 // Directory returns the table of peers.
@@ -297,8 +298,8 @@ func (w *Network) Carries(peer message.BrokerID, topics message.Destination) boo
 	return w.carrierTo(peer) != nil && !slices.ContainsFunc(topics.Split(), isRefused)
 }
 
-// Carry sends a message that is being handed over along a path. If it returns no error, it later
-// calls done with the answer of the last broker. The message must not be shared.
+// Carry sends a message of a durable subscription that is moving to the last broker of path. If it
+// returns no error, it later calls done with that broker's answer. m must not be shared.
 func (w *Network) Carry(path []message.BrokerID, m *message.Message, done func(error)) error {
 	n := w.carrierTo(path[0])
 	why := w.Refuses(path[0], m)

@@ -7,12 +7,12 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// A fetch is a broadcast that names the queues of a consumer. A broker confirms it when it has
-// forwarded a message for that consumer, or has none. It first waits for the brokers behind it,
-// because their messages pass through its own queue. Releases before 0.7.0 confirm it at once.
+// A fetch is a broadcast that names the queues of a polling consumer. A broker confirms the fetch
+// when it has forwarded a message for that consumer, or has none. It first waits for the brokers
+// behind it, whose messages pass through its own queue. Releases before 0.7.0 confirm at once.
 
-// FetchHandler forwards a message of some queues toward a broker, if the permissions allow reading
-// them. It calls done when the next broker has the message, or if there is none.
+// FetchHandler forwards one message of the given queues toward a broker, if the permissions allow
+// reading them. It calls done when the next broker has the message, or if there is no message.
 type FetchHandler func(queues message.Destination, to message.BrokerID, by *access.Permissions,
 	done func())
 
@@ -33,9 +33,9 @@ func (w *Network) Fetch(queues message.Destination, only []message.BrokerID, don
 	w.passBroadcast(x, leftOut, func(bool) { done() })
 }
 
-// mustReachSpokes reports whether a fetch goes to a spoke even if the spoke has had no new
-// advisory. A hub has too many spokes for that. It asks only those that have just heard of a
-// consumer, and those from which its own consumer has received messages.
+// mustReachSpokes reports whether a fetch goes even to a spoke (a peer with no other peer) that has
+// had no new advisory. A hub has too many spokes for that. It asks only the spokes that have just
+// heard of a consumer, and those from which its own consumer has received messages.
 func (w *Network) mustReachSpokes(b *broadcast) bool {
 	return b.Fetch != "" && (b.isAimed || len(w.byPeer) <= w.channels.HubLinks())
 }
@@ -46,7 +46,7 @@ func (w *Network) afterFetch(from *neighbour, x *command, confirm func(bool)) fu
 	if x.Broadcast.Fetch == "" || w.broadcasts.serveFetch == nil {
 		return confirm
 	}
-	queues, _ := message.ParseDestination(x.Broadcast.Fetch, message.Queue) // it has no options
+	queues, _ := message.ParseDestination(x.Broadcast.Fetch, message.Queue) // the name has no options
 	origin := x.route().Broker()
 	return func(incomplete bool) {
 		w.broadcasts.serveFetch(queues, origin, from.Permissions, func() { confirm(incomplete) })

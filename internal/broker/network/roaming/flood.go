@@ -7,18 +7,18 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// This file applies the rule of package channels to claims, broadcasts and requests to resync: a
-// flood leaves out the direct peers of its sender.
+// This file floods claims, broadcasts and requests to claim all sessions again. As in package
+// channels, a broker does not pass a flood on to the direct peers of the broker that sent it.
 //
-// A broker that gives up on such a peer's confirmation repeats the command once, to its other
-// neighbours, and that repeat leaves nobody out. The echo waits for it, but is incomplete all the
-// same, because the peer's answer to the first copy may have been lost.
+// If a direct peer does not confirm, the sender repeats the command once through its other
+// neighbours, and that repeat leaves nobody out. The echo waits for the repeat, but is still
+// incomplete, because the peer's answer to the first copy may have been lost.
 
-// detour decides whether an echoed flood must be repeated. A nil detour never repeats it.
+// detour decides whether a flood must be repeated around a failed link. A nil detour never repeats.
 type detour struct {
-	// peers are the receivers on which other brokers may rely for their own copy of the command.
+	// peers are the receivers that other brokers leave out, and that so depend on this broker's copy.
 	peers []message.BrokerID
-	lost  []message.BrokerID // those of peers that have not confirmed it
+	lost  []message.BrokerID // the elements of peers that have not confirmed the command
 }
 
 func newDetour(x *command, to []*neighbour) *detour {
@@ -51,8 +51,8 @@ func (w *Network) giveUp(id uint64, peer message.BrokerID) {
 }
 
 // leftOut returns the peers that need no copy of a flood, because its sender is linked with them.
-// If the flood has no echo and that link fails, those in audience get a copy later. from is nil for
-// this broker's own flood.
+// If the flood has no echo and such a link fails, the peer gets a copy later, provided that it is
+// in audience. from is nil for this broker's own flood.
 func (w *Network) leftOut(from *neighbour, x *command, audience []*neighbour) []message.BrokerID {
 	switch {
 	case from == nil || !x.IsCovered:
@@ -69,8 +69,7 @@ func (w *Network) leftOut(from *neighbour, x *command, audience []*neighbour) []
 	})
 }
 
-// address returns the copy of a flood that this broker sends, and the links in audience that get
-// it.
+// address returns this broker's copy of a flooded command, and the links in audience to send it on.
 func (w *Network) address(x *command, audience []*neighbour,
 	leftOut []message.BrokerID) (own *command, to []*neighbour) {
 	for _, n := range audience {
@@ -87,7 +86,7 @@ func (w *Network) address(x *command, audience []*neighbour,
 	return own, to
 }
 
-// spread sends a flood that need not follow the advisories, and returns the links that it has used.
+// spread floods a command at once, without waiting for advisories, and returns the links it used.
 func (w *Network) spread(x *command, audience []*neighbour,
 	leftOut []message.BrokerID) []*neighbour {
 	x, to := w.address(x, audience, leftOut)

@@ -14,15 +14,15 @@ import (
 	"hopwire/internal/store"
 )
 
-// A request that has a Time must also reach the brokers that are away. Each broker stores its
-// broadcast for its own absent peers, and continues the flood when one of them is linked again. A
-// broker that has restarted may therefore get a request twice. The time makes that harmless,
-// because a late request concerns only what is older.
+// A request with a Time, which removes scheduled jobs, must also reach the brokers that are away.
+// Each broker stores the broadcast for its own absent peers, and continues the flood when such a
+// peer is linked again. A broker that has restarted may therefore get a request twice. That is
+// harmless, because a late request removes only the jobs that are older than its Time.
 
 const (
-	// missedPrefix and the key of a broadcast are the key of a record with a missedRequest in JSON.
-	missedPrefix = "request1/" // 1 is its version
-	// maxMissedBytes limits these records, which are also in memory. It suffices for about 100,000.
+	// A missedRequest is stored as JSON, under missedPrefix followed by the Key of its broadcast.
+	missedPrefix = "request1/" // 1 is the version of the format
+	// maxMissedBytes limits the stored requests, which are also in memory, to about 100,000.
 	maxMissedBytes = 32 << 20
 	// missedBatch is how many missed requests are sent to a peer before its confirmation is awaited.
 	missedBatch = 256
@@ -32,7 +32,7 @@ const (
 type missedRequest struct {
 	Command command            `json:"command"`
 	Peers   []message.BrokerID `json:"peers"`
-	bytes   int                // of its record
+	bytes   int                // the size of the stored record
 }
 
 // missedRequests are the requests that wait for absent peers.
@@ -44,7 +44,7 @@ type missedRequests struct {
 	senders []*neighbour
 }
 
-// RestoreRequests reads the requests that wait for peers. It must follow the table of peers.
+// RestoreRequests reads the requests that wait for absent peers. Restore the table of peers first.
 func (w *Network) RestoreRequests(j *journal.Journal, records []store.Record) {
 	m := &w.missed
 	m.byKey = map[string]*missedRequest{}
@@ -150,8 +150,9 @@ func (w *Network) absentFor(x *command) (absent []message.BrokerID) {
 	return absent
 }
 
-// sendMissed sends requests over a link that has just opened. They do not wait for the advisories,
-// whose end lets a starting peer fire its jobs. One that is not confirmed waits for the next link.
+// sendMissed sends a peer the requests that it has missed, when its link opens. They do not wait
+// for the advisories, because a starting peer fires its jobs once it has those. A request that is
+// not confirmed waits for the next link.
 func (w *Network) sendMissed(n *neighbour) {
 	var unsent []command
 	for _, key := range w.missed.keysFor(n.Peer) {
@@ -164,8 +165,8 @@ func (w *Network) sendMissed(n *neighbour) {
 	w.sendBatches(n, unsent)
 }
 
-// sendBatches sends missed requests, missedBatch at a time. It also sends those that a parallel
-// link has settled meanwhile, because the peer waits for the last of the announced number.
+// sendBatches sends missed requests, missedBatch at a time. It also sends requests that a parallel
+// link has delivered meanwhile, because the peer waits for as many as command.Missed announced.
 func (w *Network) sendBatches(n *neighbour, unsent []command) {
 	if len(unsent) == 0 || w.byLink[n.Link] != n {
 		return
@@ -188,8 +189,8 @@ func (w *Network) sendBatches(n *neighbour, unsent []command) {
 	confirm(false)
 }
 
-// noteSender records whether more missed requests follow x. It then clears command.Missed, which
-// concerns only that link.
+// noteSender records whether a neighbour will send more missed requests after x. It then clears
+// x.Missed, which must not be passed on to other links.
 func (m *missedRequests) noteSender(from *neighbour, x *command) {
 	if x.Missed == 0 {
 		return

@@ -15,7 +15,7 @@ import (
 const (
 	// maxListed limits the client ids of one neighbour. Beyond it, the neighbour gets all claims.
 	maxListed = 2_000_000
-	// resyncDelay is how long the requests to claim all sessions again are collected into one.
+	// resyncDelay is how long a broker collects requests to claim all sessions again, before it acts.
 	resyncDelay = 500 * time.Millisecond
 	// A broker claims its sessions again in slices, so that its links and its loop stay responsive.
 	announceSlice = 500
@@ -43,10 +43,10 @@ type Sessions interface {
 type role string
 
 const (
-	listed role = "listed" // only the claims of its own client ids; every link begins so
+	listed role = "listed" // only the claims for its own client ids; the initial role
 	relay  role = "relay"  // all claims
 	hub    role = "hub"    // all claims, and the neighbour may be listed with it
-	none   role = "none"   // nothing, because the neighbour is not trusted
+	none   role = "none"   // no claims, because the neighbour is not trusted or the scope is unused
 )
 
 // neighbour is a link that takes part in the Network's scope.
@@ -55,12 +55,11 @@ type neighbour struct {
 	scope         Scope
 	reach         int
 	theirs, ours  role
-	ids           map[uint64]bool // the hashes of its client ids, if it is listed
-	parts         channels.Parts  // of a command that is arriving
+	ids           map[uint64]bool // the hashes of the neighbour's client ids, if it is listed
+	parts         channels.Parts  // the fragments of a command that is arriving
 	unsent        unsentClaims
-	lastBroadcast *spokeBroadcast // nil unless it is a spoke that has been sent one
-	// awaitsRole is set until the neighbour has stated its role. The scope Devices does not wait for
-	// it.
+	lastBroadcast *spokeBroadcast // nil unless the neighbour is a spoke that has had a broadcast
+	// awaitsRole is set until the neighbour has stated its role. It is never set in the scope Devices.
 	awaitsRole bool
 }
 
@@ -74,7 +73,7 @@ func (n *neighbour) isChild() bool { return !n.getsAll() }
 
 // Network is one broker's view of the other brokers that may hold sessions.
 type Network struct {
-	// Declined is notified of a peer that has said that it takes no part.
+	// Declined is notified when a peer says that it does not take part in this network's scope.
 	Declined core.Listeners[message.BrokerID]
 
 	rt       *core.Runtime
@@ -82,16 +81,16 @@ type Network struct {
 	scope    Scope
 	sessions Sessions
 	joined   bool
-	isHub    bool // channels.Neighbours.ListsClientIDs has been true
+	isHub    bool // this broker has had enough peers to be a hub, and stays one
 
 	links   []*neighbour
-	flooded []*neighbour // those of links that get all claims
+	flooded []*neighbour // the links that get all claims
 	byLink  map[*channels.Link]*neighbour
 	byPeer  map[message.BrokerID][]*neighbour
-	byID    map[uint64][]*neighbour // the inverse of neighbour.ids
+	byID    map[uint64][]*neighbour // the listed neighbours, by the hashes of their client ids
 
 	refused map[*channels.Link]bool   // the links that have been sent the role none
-	outside map[message.BrokerID]bool // the peers whose last link took no part
+	outside map[message.BrokerID]bool // the peers whose last link was outside the scope
 
 	seen   generations[int] // by the id of a flooded command: the hops that it had left
 	latest generations[connect]
@@ -103,10 +102,10 @@ type Network struct {
 	start      start
 
 	dials     network.Dials // may be nil
-	discovers bool          // see Start
+	discovers bool          // a network connector finds its peers by discovery
 
 	resync      loop.Timer
-	resyncFlood bool // the timer also asks the other brokers
+	resyncFlood bool // when resync fires, all other brokers must claim their sessions again too
 }
 
 // New creates a network without neighbours. SetSessions must be called before a link opens.
@@ -133,7 +132,7 @@ func (w *Network) opened(l *channels.Link) {
 	w.noteLink(l)
 	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
 		awaitsRole: w.scope != Devices}
-	if !w.scope.trusts(l) { // it may not be the peer that it claims to be
+	if !w.scope.trusts(l) { // the other end may not be the peer that it claims to be
 		return
 	}
 	if n.reach == 0 {
@@ -184,7 +183,7 @@ func (w *Network) closed(l *channels.Link) {
 		w.chooseRoles()
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
-		w.giveUp(id, l.Peer) // its confirmation may be lost, so the echo is incomplete
+		w.giveUp(id, l.Peer) // the peer's confirmation may be lost, so the echo is incomplete
 	}
 	w.sessions.LinksChanged(l.Peer)
 }
@@ -205,8 +204,8 @@ func removeFrom[K comparable](index map[K][]*neighbour, key K, n *neighbour) {
 func (w *Network) chooseRoles() {
 	relays := slices.ContainsFunc(w.links, func(n *neighbour) bool { return n.theirs == relay })
 	for _, n := range w.links {
-		// A broker that becomes listed misses claims until it has repeated its own. Its clients' ids
-		// would be unguarded just when those of the lost peer fail over.
+		// A broker that becomes listed misses claims until it has repeated its own. So it stays a relay
+		// when it loses a peer, or it could not defend its client ids just when clients fail over.
 		staysRelay := n.ours == relay && w.Scope() == Clients
 		switch {
 		case w.isHub:
@@ -275,8 +274,8 @@ func (w *Network) unlist(n *neighbour) {
 	n.ids = nil
 }
 
-// Release takes a client id off the lists of the neighbours, unless it is still held on this broker
-// or behind it.
+// Release tells the neighbours with which this broker is listed to stop sending the claims for a
+// client id, unless this broker or a broker listed with it still holds the id.
 func (w *Network) Release(clientID string) {
 	if len(w.flooded) == 0 || slices.ContainsFunc(w.byID[hashOf(clientID)], (*neighbour).isChild) {
 		return
@@ -300,8 +299,8 @@ func (w *Network) onRelease(n *neighbour, clientID string) {
 	}
 }
 
-// resyncSoon makes this broker and its children claim their sessions again and, with flood, all
-// other brokers too.
+// resyncSoon makes this broker, and the neighbours listed with it, claim their sessions again. If
+// flood is set, all other brokers do so too.
 func (w *Network) resyncSoon(flood bool) {
 	w.resyncFlood = w.resyncFlood || flood
 	if w.resync != nil {
@@ -340,7 +339,7 @@ func (w *Network) onResync(from *neighbour, request *command) {
 // Announce floods the claims of some client ids again.
 func (w *Network) Announce(clientIDs []string) { w.announce(clientIDs, nil) }
 
-// announce claims sessions again, over one link or, if that is nil, over all.
+// announce claims sessions again, over the link only, or over all links if only is nil.
 func (w *Network) announce(clientIDs []string, only *neighbour) {
 	n := min(len(clientIDs), announceSlice)
 	w.inBatch(func() {

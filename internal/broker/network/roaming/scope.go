@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// Scope says whose state a Network carries. It is also the kind of the network's commands, so a
-// broker takes part in each scope with other neighbours.
+// Scope says whose state a Network carries. It is also the kind of the network's commands on a
+// link, so each scope can have different neighbours.
 type Scope string
 
 // The scopes. A broker has Devices, and at most one of the others.
@@ -22,8 +22,8 @@ const (
 	Alone Scope = ""
 )
 
-// reachOf returns the longest path that may include a link, in hops. It is 0 if the link's terms
-// keep it out of the scope.
+// reachOf returns the longest path that may include a link, in hops. It is 0 if the link's
+// connector settings or protocol level keep it out of the scope.
 func (s Scope) reachOf(l *channels.Link) int {
 	t, reach := &l.Terms, maxHops
 	switch s {
@@ -46,15 +46,15 @@ func (s Scope) reachOf(l *channels.Link) int {
 	return reach
 }
 
-// trusts reports whether a link's peer may make claims. A claim of Durables closes no connection,
-// and moves only what the link's user could also take as a client.
+// trusts reports whether a link's peer may make claims. In the scope Durables any peer may: a claim
+// there closes no connection, and moves only what the link's user could also take as a client.
 func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || s == Durables }
 
-// Scope returns the argument of New.
+// Scope returns the scope that the network was created with.
 func (w *Network) Scope() Scope { return w.scope }
 
-// Decline tells the peers that use a scope that this broker does not, so that their clients do not
-// wait for it.
+// Decline makes this broker tell its peers that it does not use a scope, so that their clients do
+// not wait for its answers.
 func Decline(links *channels.Table, s Scope) {
 	links.Handle(string(s), func(l *channels.Link, body string) bool {
 		if !strings.HasPrefix(body, channels.LastPart+`{"role":"none"`) {
@@ -64,7 +64,7 @@ func Decline(links *channels.Table, s Scope) {
 	})
 }
 
-// refuse answers the first claim of a peer that is not trusted, so that its connects do not wait.
+// refuse answers the first claim of an untrusted peer, so that the peer's clients do not wait.
 func (w *Network) refuse(l *channels.Link) {
 	if w.scope.trusts(l) || w.refused[l] {
 		return
@@ -81,8 +81,8 @@ func (w *Network) refuse(l *channels.Link) {
 }
 
 // AwaitPeers delays a client that connects before the bridges of a starting broker have linked. If
-// it returns true, it calls linked in a later event, when the peers of earlier runs are linked
-// again or channels.ForClients has passed.
+// it returns true, it calls linked in a later event, when the peers from before the restart are
+// linked again or the time limit channels.ForClients has passed.
 func (w *Network) AwaitPeers(linked func()) (waits bool) {
 	return w.Directory().AnyAway() && w.awaitLinks(linked)
 }

@@ -21,8 +21,8 @@ import (
 //
 // A virtual topic's queues have arrived by then, because a peer sends them when the link opens.
 //
-// A peer without a link is awaited until channels.ForPublishers. A peer that has a link by then is
-// awaited like any answer, because its subscriptions may be crossing a slow link.
+// A peer without a link is awaited until the time limit channels.ForPublishers. A peer that has a
+// link by then is awaited while it responds, because its subscriptions may be crossing a slow link.
 
 // startCheck is the interval at which a starting broker looks whether it has all subscriptions.
 const startCheck = 10 * time.Millisecond
@@ -31,9 +31,9 @@ const startCheck = 10 * time.Millisecond
 type start struct {
 	isOver     bool
 	isChecking bool
-	hearsay    []message.BrokerID // see command.Others
+	hearsay    []message.BrokerID // further brokers to wait for, which neighbours have named
 	links      []*awaitedLink
-	waiting    []func() // see WhenStarted
+	waiting    []func() // the callbacks of WhenStarted
 }
 
 // awaitedLink is a link whose peer's subscriptions have not all arrived.
@@ -77,8 +77,8 @@ func (w *Network) WhenStarted(done func()) {
 	w.checkStart()
 }
 
-// checkStart polls AwaitedPeer, so that the wait ends even if no send asks. Otherwise a peer that
-// leaves later would hold sends back.
+// checkStart polls AwaitedPeer, so that the wait for subscriptions ends even if no producer sends.
+// Otherwise a peer that leaves long after the start would hold sends back.
 func (w *Network) checkStart() {
 	if w.start.isChecking {
 		return
@@ -92,8 +92,8 @@ func (w *Network) checkStart() {
 	})
 }
 
-// AwaitedPeer names a broker whose subscriptions this one is waiting for. Once it has returned "",
-// it always does.
+// AwaitedPeer names a broker whose subscriptions this starting broker is waiting for. Once it has
+// returned "", it always does.
 func (w *Network) AwaitedPeer() string {
 	if w.start.isOver {
 		return ""
@@ -122,7 +122,8 @@ func (w *Network) AwaitedPeer() string {
 
 func (w *Network) findAwaited() string {
 	directory := w.Directory()
-	heard := map[message.BrokerID]bool{} // for each peer that a link forwards to
+	// heard says, for each peer that a link forwards to, whether its subscriptions have arrived.
+	heard := map[message.BrokerID]bool{}
 	for _, l := range w.channels.All() {
 		if l.Forwards {
 			heardSoFar, hasOtherLink := heard[l.Peer]
@@ -152,20 +153,20 @@ func (w *Network) findAwaited() string {
 	return ""
 }
 
-// onlySends reports whether a peer to which no link forwards has a link of its own, and no
-// connector of either broker may add one that forwards.
+// onlySends reports whether a peer that this broker does not forward to is linked by its own
+// one-way bridge, and no connector of either broker may still open a link that forwards to it.
 func (w *Network) onlySends(p network.KnownPeer) bool {
 	if p.State != network.PeerLinked {
 		return false
 	}
-	if n := w.linkTo(p.ID); n != nil && n.awaitsRole { // it may yet announce a duplex link
+	if n := w.linkTo(p.ID); n != nil && n.awaitsRole { // the peer may yet announce a duplex link
 		return false
 	}
 	mayDial, _ := w.mayDial(p.ID)
 	return !mayDial && !slices.Contains(w.start.hearsay, p.ID)
 }
 
-// mayDial is network.Dials.MayDial, also for the peers that discovery has yet to find.
+// mayDial reports whether any connector, and whether a duplex one, may yet open a link to a peer.
 func (w *Network) mayDial(peer message.BrokerID) (byAny, byDuplex bool) {
 	if w.discovers || w.dials == nil {
 		return w.discovers, w.discovers
@@ -174,7 +175,7 @@ func (w *Network) mayDial(peer message.BrokerID) (byAny, byDuplex bool) {
 }
 
 // othersFor returns the peers whose subscriptions this broker cannot pass on over a link. A hub
-// names none, because its spokes have no links to those peers. A broker names itself if its own
+// names no peer, because its spokes have no links to those peers. A broker names itself if its own
 // subscriptions may come over another link, which it has yet to open.
 func (w *Network) othersFor(l *channels.Link) (others []message.BrokerID) {
 	if w.scope != Clients {

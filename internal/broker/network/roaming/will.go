@@ -7,9 +7,9 @@ import (
 )
 
 // A broker that is cut off publishes the will of a device that has connected elsewhere meanwhile.
-// So a will names its connection, and a broker that knows a later one does not take it from a peer.
-// A message that a client publishes to its own will's topic names the connection too, because after
-// a partition it can arrive before the claim.
+// So a will is marked with its connection, and a broker that knows a later connection drops the
+// will if a peer forwards it. A message that a client publishes to its own will's topic is marked
+// too, because after a partition that message can arrive before the claim.
 
 const (
 	// The session numbers in the ids of wills and of other messages to a will's topic. Only such
@@ -37,7 +37,7 @@ func (w *Network) remember(c *Claim) {
 	}
 }
 
-// Mark adds the connection of a claim to a will, or to another message for the will's topic. The
+// Mark records the connection of a claim in a will, or in another message for the will's topic. The
 // message must not be shared.
 func Mark(m *message.Message, of Claim, isWill bool) {
 	mark := fmt.Sprintf(markFormat, hashOf(of.ClientID, of.Login), of.ConnectTime)
@@ -54,8 +54,8 @@ func isMarked(m *message.Message) bool {
 	return m.ID.Producer.Session == willSession || m.ID.Producer.Session == statusSession
 }
 
-// AdmitsFrom reports whether a peer's message is not a stale will. A message that comes over a link
-// without followDevices loses its mark.
+// AdmitsFrom reports whether a peer's message is not a stale will. If the message comes over a link
+// without followDevices, it removes the connection that Mark has recorded.
 func (w *Network) AdmitsFrom(peer message.BrokerID, m *message.Message) bool {
 	if isMarked(m) && !w.IsNeighbour(peer) {
 		Unmark(m)
@@ -63,15 +63,15 @@ func (w *Network) AdmitsFrom(peer message.BrokerID, m *message.Message) bool {
 	return !w.IsStaleWill(m)
 }
 
-// Unmark removes the mark from a message whose sender may have forged it.
+// Unmark removes the connection that Mark records, from a message whose sender may have forged it.
 func Unmark(m *message.Message) {
 	if isMarked(m) {
-		_ = m.RemoveProperty(markProperty) // if the properties are malformed, nobody finds the mark
+		_ = m.RemoveProperty(markProperty) // if the properties are malformed, nobody can read it either
 	}
 }
 
-// IsStaleWill reports whether a message is the will of a connection that has a successor. A
-// connection with a will for another topic may be another device's, and does not count.
+// IsStaleWill reports whether a message is the will of a client that has connected again since. A
+// later connection with a will for another topic may be another device's, and does not count.
 func (w *Network) IsStaleWill(m *message.Message) bool {
 	if !isMarked(m) {
 		return false
@@ -92,8 +92,8 @@ func (w *Network) IsStaleWill(m *message.Message) bool {
 	return m.ID.Producer.Session == willSession && latest.at > at && sameDevice
 }
 
-// answerWillQuestion answers AskForSuccessor with the later connection that this broker has heard
-// of. No session may be left of it, and its broker may be beyond the question's TTL.
+// answerWillQuestion answers AskForSuccessor if this broker has heard of a later connection. That
+// connection's session may have ended, or its broker may be beyond the query's TTL.
 func (w *Network) answerWillQuestion(x *command) {
 	c := x.Claim
 	if c.State != Left || !x.Echo {
@@ -106,7 +106,7 @@ func (w *Network) answerWillQuestion(x *command) {
 }
 
 // AskForSuccessor asks the other brokers for a later connection than that of a claim, and calls
-// done when IsStaleWill knows their answers. The question moves and ends no session.
+// done when IsStaleWill knows their answers. The query does not move or end any session.
 func (w *Network) AskForSuccessor(c Claim, done func()) {
 	c.State = Left
 	if !w.Flood(c, func(bool) { done() }) {
