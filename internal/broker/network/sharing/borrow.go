@@ -15,24 +15,24 @@ const (
 	// A loan that no member has taken after loanWait goes back, because members elsewhere may be idle.
 	loanWait  = 2 * time.Second
 	loanSweep = 500 * time.Millisecond
-	// maxWaiting is the backlog from which a group accepts no loan.
+	// maxWaiting is the number of pending messages from which a group accepts no more loans.
 	maxWaiting = 2 * maxWindow
 	// maxRemembered limits borrowed.failed and doubts.notFound, whose messages may since have been
 	// consumed elsewhere.
 	maxRemembered = 10 * maxWindow
 )
 
-// The answers to a loan that goes back. See network.LoanAnswer.
+// The errors with which a borrower gives a loan back. errDelivered means that a member has had it.
 var (
 	errReturned  = message.Errorf(message.Limit, "no member of the shared subscription is free here")
 	errDelivered = message.Errorf(message.RolledBack, "a member has not acknowledged the message")
 )
 
-// loan is a message that a peer has lent to this broker. It is the Arrival of its entry, and
-// implements journal.Waiter in order to hear when a member has consumed that.
+// loan is a message that a peer has lent to this broker. It is the Arrival of its queue entry, and
+// implements journal.Waiter in order to learn when a member has consumed the entry.
 type loan struct {
 	g      *group
-	send   *ingress.Send // nil once it is answered
+	send   *ingress.Send // the lender's send; nil once it is answered
 	entry  *queue.Entry
 	key    loanKey
 	from   message.BrokerID
@@ -40,18 +40,19 @@ type loan struct {
 	// redelivery is the entry's redelivery count before any member here has received it.
 	redelivery int32
 	answers    *answers
-	asker      *link // the lender's new link, on which it has asked about the loan
-	removed    bool  // the entry has expired or is a dead letter, and that is being stored
+	asker      *link // the link on which the lender has queried the loan in doubt, or nil
+	removed    bool  // the entry has expired or become a dead letter; the answer awaits the disk
 }
 
 // borrowed has a group's loans from peers, oldest first. Answered loans are removed lazily.
 type borrowed struct {
 	all      []*loan
-	open     map[loanKey]*loan // those without an answer
+	open     map[loanKey]*loan // the loans that are not answered yet
 	answered int
 	sweeping bool
-	// failed counts the failed deliveries (maxDeliveryAttempts) of the loans that were given back. A
-	// crash of the last member here returns all loans, and the lender does not learn why.
+	// failed counts the failed deliveries (maxDeliveryAttempts) of each loan that was given back, in
+	// case it is lent again. The lender cannot count them, because it does not learn why a loan comes
+	// back, for example after the last member here has crashed.
 	failed map[message.MessageID]int
 }
 
@@ -106,8 +107,8 @@ func (x *borrowed) add(b *loan) {
 }
 
 // resumeLoan reports whether a loan repeats one that a member here received over an earlier link.
-// It then gives the answer that the lender has missed, now or when that is known. A lender repeats
-// a loan if it is of an earlier release, or after its inDoubtTimeout.
+// It then gives the answer that the lender has missed, now or when the outcome is known. A lender
+// repeats a loan after its inDoubtTimeout, or if its release cannot query loans.
 func (g *group) resumeLoan(key loanKey, s *ingress.Send) bool {
 	b := g.loans.open[key]
 	switch {
@@ -116,7 +117,7 @@ func (g *group) resumeLoan(key loanKey, s *ingress.Send) bool {
 	case g.t.consumed.has(key):
 		s.Answer(nil)
 	case b != nil && b.answers.inDoubt && !b.hasComeRound(s.Message):
-		b.send.Answer(errReturned) // it goes nowhere, but ends the send
+		b.send.Answer(errReturned) // ends the old send; the answer is lost with its link
 		if b.asker != nil {
 			g.t.reply(b.asker, g.name, key, false)
 			b.asker = nil
@@ -135,7 +136,7 @@ func (b *loan) hasComeRound(m *message.Message) bool {
 	return message.Visits(m.BrokerPath, here) > message.Visits(b.entry.Message.BrokerPath, here)
 }
 
-// isBusy reports whether a loan would wait long, or in memory that is short.
+// isBusy reports whether the group must refuse loans, for a long backlog or full memory.
 func (g *group) isBusy() bool {
 	d := g.sub.Dest
 	longBacklog := d.Queue.Pending() >= maxWaiting || d.Queue.PagedOut() > 0
@@ -147,7 +148,7 @@ func (g *group) isBusy() bool {
 func (b *loan) Await(e *queue.Entry) { e.Arrival = b }
 
 // Safe implements journal.Waiter. dest.Destination.Consume calls it when a member has acknowledged
-// the entry, or has committed that.
+// the entry, or has committed the acknowledgement.
 func (b *loan) Safe(*queue.Entry) { b.answer(nil) }
 
 func (b *loan) answer(err error) {
@@ -169,8 +170,8 @@ func (b *loan) answer(err error) {
 	}
 }
 
-// mayTake reports whether the loan may be lent on along x's route. While brokers disagree about
-// routes, it could otherwise circle.
+// mayTake reports whether the loan may be lent on along x's route. The check keeps a loan from
+// circling while brokers disagree about routes.
 func (b *loan) mayTake(x *lender) bool {
 	leadsToTarget := b.target == "" || b.target == x.origin()
 	// One earlier visit is allowed, because a message may go back to a broker that has forwarded it.

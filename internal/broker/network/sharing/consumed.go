@@ -16,18 +16,18 @@ import (
 // This file has a borrower's record of consumed loans, about which their lenders may still ask.
 
 // A borrower sends kindSettle with a number. The lender returns that number in kindSettled when it
-// has stored the earlier answers, so that the borrower can forget them.
+// has stored all earlier answers, so that the borrower can forget those consumed loans.
 const (
 	kindSettle  = "share-settle"
 	kindSettled = "share-settled"
 )
 
 const (
-	// settleDelay collects the answers for one kindSettle, and lets them leave before it.
+	// settleDelay is how long a borrower delays kindSettle, so that one command covers many answers.
 	settleDelay = 500 * time.Millisecond
-	// maxConsumed limits the keys that a broker stores, and those that one peer has not settled.
+	// maxConsumed limits the stored keys of consumed loans, and the keys that await one kindSettled.
 	maxConsumed = 1 << 18
-	// consumedAge is how long a broker stores those keys at least.
+	// consumedAge is how long a broker stores the key of a consumed loan, within maxConsumed.
 	consumedAge = 7 * 24 * time.Hour
 	// keysPerRecord makes a record of about 20 kB.
 	keysPerRecord = 1000
@@ -39,13 +39,12 @@ const (
 // by kindSettled that it has stored the answers.
 type answers struct {
 	peer message.BrokerID
-	link *link // on which they are settled; nil for a peer of an earlier release
+	link *link // carries kindSettle; nil if the peer's release does not know that command
 	keys lists.FIFO[loanKey]
-	// inDoubt means that the links to the peer have changed, so an answer may not reach it. The peer's
-	// later loans use a new value of this type.
+	// inDoubt means that the links to the peer have changed, so an answer may not reach the peer. The
+	// peer's later loans get a new answers value.
 	inDoubt bool
-	// settling is the number of keys that the open kindSettle covers, and round is that command's
-	// number.
+	// settling is how many keys the unanswered kindSettle covers, and round is that command's number.
 	settling int
 	round    uint64
 }
@@ -77,7 +76,7 @@ func (t *Table) noteConsumed(a *answers, key loanKey) {
 	case a.inDoubt:
 		t.storeConsumed([]loanKey{key})
 	case a.link == nil:
-	case a.keys.Len() == maxConsumed: // the peer cannot write to its store
+	case a.keys.Len() == maxConsumed: // the peer confirms nothing, for example with a full disk
 		t.doubtAnswers(a.peer)
 		t.storeConsumed([]loanKey{key})
 	default:
@@ -104,7 +103,7 @@ func (t *Table) onSettle(l *link, round string) bool {
 	if _, err := strconv.ParseUint(round, 10, 64); err != nil || !l.Forwards {
 		return false
 	}
-	// Only the latest kindSettle is answered, so that they do not pile up while the disk is full.
+	// Only the latest kindSettle is answered, so that requests do not pile up while the disk is full.
 	waiting := l.settle != ""
 	l.settle = round
 	if !waiting {
@@ -144,7 +143,7 @@ type consumedRecord struct {
 // closes the bridges before the members have finished.
 type consumedSet struct {
 	keys  map[loanKey]bool
-	parts lists.FIFO[consumedPart] // oldest first
+	parts lists.FIFO[consumedPart] // one for each stored record, oldest first
 	last  uint64                   // the number of the newest part
 }
 
@@ -205,8 +204,8 @@ func (t *Table) trimConsumed() {
 	}
 }
 
-// restoreConsumed reads the keys of earlier runs. It deletes an unreadable record, whose messages
-// may then come twice.
+// restoreConsumed reads the keys of the loans that were consumed before the restart. It deletes an
+// unreadable record, whose messages may then be duplicated.
 func (t *Table) restoreConsumed(records []store.Record) {
 	var parts []consumedPart
 	for _, r := range records {

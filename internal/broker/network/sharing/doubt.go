@@ -18,28 +18,28 @@ import (
 // This file has the lender's side of loans in doubt.
 
 const (
-	// restartTime is how long after its start a broker expects queries about its last run, at least.
-	// Afterwards it forgets a borrower that goes away while no message is in doubt.
+	// restartTime is the least time after its start in which a broker expects queries about loans from
+	// before the restart. Afterwards it forgets an absent borrower that has no loan in doubt.
 	restartTime = 5 * time.Minute
-	// maxPassedOn limits the queries of peers that a group has passed on and not answered yet, and
-	// maxViaBytes the keysCommand.Via of each.
+	// maxPassedOn limits the peers' queries that a group has relayed and not answered yet. maxViaBytes
+	// limits the list of brokers (keysCommand.Via) in each such query.
 	maxPassedOn, maxViaBytes = 100 * maxWindow, 2048
 	// maxLoadedBytes limits the messages that a restart puts in doubt, because these stay in memory.
-	// The store may show many more messages as delivered than really were, but the real ones come
-	// first.
+	// The store may flag many more messages as delivered than really were, but those that really were
+	// delivered come first.
 	maxLoadedBytes = 16 * maxLentBytes
 )
 
-// borrower is a peer that may have loans of a group. It is stored, so that a restart knows whom to
-// ask.
+// borrower is a peer that may have loans of a group. It is stored, so that this broker knows which
+// peers to query after a restart.
 type borrower struct {
 	peer    message.BrokerID
 	name    string
-	timeout time.Duration // the inDoubtTimeout of the last link
+	timeout time.Duration // the inDoubtTimeout of the last link to the peer
 	absence network.Absence
-	link    *link      // on which the peer is asked; nil while it is away
-	timer   loop.Timer // runs while it is away
-	// restored means that the peer may have loans from this broker's last run.
+	link    *link      // the link for queries; nil while the peer is away
+	timer   loop.Timer // ends the wait for a peer that is away
+	// restored means that the peer may have loans from before this broker's restart.
 	restored bool
 	queries  map[loanKey]*query
 }
@@ -48,8 +48,8 @@ type borrower struct {
 // it passes on the query of a peer (asker).
 type query struct {
 	key   loanKey
-	via   []message.BrokerID // see keysCommand
-	peers []*borrower        // those that have not answered
+	via   []message.BrokerID // the brokers that the message or the query has passed
+	peers []*borrower        // the borrowers that have not answered
 	entry *queue.Entry
 	asker *link
 }
@@ -58,8 +58,8 @@ type query struct {
 type doubts struct {
 	borrowers []*borrower
 	queries   map[loanKey]*query
-	// notFound has the keys that no peer had when a query was passed on. The same query ends here if
-	// it comes again by another path of a mesh.
+	// notFound has the keys of the relayed queries for which no borrower had the loan. If such a query
+	// comes again by another path of a mesh, it is answered at once.
 	notFound map[loanKey]bool
 }
 
@@ -110,15 +110,15 @@ func (g *group) ask(q *query) {
 
 func (g *group) sendQuery(p *borrower, q *query) {
 	if q.entry != nil && !p.link.Permissions.Has(access.Read, q.entry.Message.Destination) {
-		g.takeAnswer(p, q, false) // the peer's word must not delete a message that it may not read
+		g.takeAnswer(p, q, false) // a peer must not cause the deletion of a message it may not read
 		return
 	}
 	g.t.sendKey(p.link, kindQuery, g.name, q.via, q.key)
 }
 
-// putInDoubt keeps a held entry from all members until some peers have answered for it.
+// putInDoubt withholds a held entry from all members, and asks peers whether it was consumed.
 func (g *group) putInDoubt(e *queue.Entry, peers []*borrower) {
-	g.sub.Dest.MarkRedelivered(e) // a member may have it
+	g.sub.Dest.MarkRedelivered(e) // a member may have received the message
 	key := g.keyOfLoan(e.Message)
 	if q := g.doubts.queries[key]; q != nil {
 		if q.entry != nil { // an answer could not tell two messages with one id apart
@@ -133,8 +133,8 @@ func (g *group) putInDoubt(e *queue.Entry, peers []*borrower) {
 	g.ask(&query{key: key, via: e.Message.BrokerPath, peers: peers, entry: e})
 }
 
-// Loaded implements dest.Sharing. The store shows which messages may have been delivered or lent in
-// the last run, but not to whom, so they are in doubt toward each peer that had members then.
+// Loaded implements dest.Sharing. The store shows which messages may have been delivered or lent
+// before the restart, but not to whom, so they are in doubt toward each peer that had members then.
 func (t *Table) Loaded(s *dest.Durable, page []*queue.Entry) {
 	g := t.groupOf(s)
 	if g == nil || len(g.doubts.borrowers) == 0 || s.Dest.Queue.ResidentBytes() > maxLoadedBytes {
@@ -160,11 +160,12 @@ func (g *group) restoredBorrowers(except []message.BrokerID) (peers []*borrower)
 	return peers
 }
 
-// passQueryOn asks the peers to which this broker may have passed a loan in its last run, and
-// reports whether the asker will get their answer.
+// passQueryOn relays a query to the peers to which this broker may have passed the loan before its
+// restart. It reports whether the asker will get their answer.
 func (g *group) passQueryOn(asker *link, key loanKey, via []message.BrokerID) bool {
 	if q := g.doubts.queries[key]; q != nil {
-		// A second asker gets kindReturned. That is safe, because the lender also waits for the first.
+		// A second asker is told that nobody has the loan. That is safe, because the original lender also
+		// waits for the answer through the first asker.
 		asksAgain := q.asker != nil && q.asker.Peer == asker.Peer
 		if asksAgain {
 			q.asker = asker
@@ -198,7 +199,8 @@ func (g *group) resolve(p *borrower, keys []loanKey, consumed bool) {
 	}
 }
 
-// takeAnswer ends a query if one peer has consumed the message, or if none has it.
+// takeAnswer records a borrower's answer. The query ends if the borrower has consumed the message,
+// or was the last to answer.
 func (g *group) takeAnswer(p *borrower, q *query, consumed bool) {
 	delete(p.queries, q.key)
 	lists.Remove(&q.peers, p)
@@ -213,7 +215,8 @@ func (g *group) takeAnswer(p *borrower, q *query, consumed bool) {
 	}
 }
 
-// conclude ends a query. It answers the asker, or releases the message unless that was consumed.
+// conclude ends a query. It answers the peer whose query it was, or else releases this broker's
+// message for redelivery, unless the message was consumed.
 func (g *group) conclude(q *query, consumed bool) {
 	delete(g.doubts.queries, q.key)
 	for _, p := range q.peers {
@@ -238,7 +241,7 @@ func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 	p := g.borrowerOf(l.Peer)
 	if p == nil || !l.answersQueries() {
 		for _, e := range lent {
-			g.sub.Dest.MarkRedelivered(e) // a member may have it
+			g.sub.Dest.MarkRedelivered(e) // a member may have received the message
 			g.takeBack(e)
 		}
 		return
@@ -251,14 +254,14 @@ func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 		p.absence = network.Absence{}
 	}
 	p.absence.LinkEnded(now, l.Address, l.Terms.InDoubtTimeout, len(lent) > 0)
-	if l.hasSpoken { // a query stays open while a member works, so any command counts as an answer
+	if l.hasSpoken { // queries stay open while members work, so any command resets the timeout
 		p.absence.Restart(now)
 	}
 	for _, e := range lent {
 		g.putInDoubt(e, []*borrower{p})
 	}
 	switch other := g.t.linkToAsk(p.peer); {
-	case p.link != nil: // its queries are on another link
+	case p.link != nil: // the borrower is already queried on another link
 	case other != nil:
 		g.askOn(p, other)
 	default:
@@ -267,7 +270,7 @@ func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 }
 
 // awaitOrForget waits for a borrower that has gone away, or forgets it if no message is in doubt.
-// Soon after a restart it is kept, because a lender may still ask about the loans of the last run.
+// Soon after a restart the borrower is kept, because a lender may still ask about earlier loans.
 func (g *group) awaitOrForget(p *borrower) {
 	rt := g.t.Runtime
 	left := g.t.started + max(restartTime, p.timeout) - rt.Mono()
@@ -314,7 +317,7 @@ func (g *group) askReturningPeer(l *link) {
 		case p.link != nil:
 		case p.peer == l.Peer && l.answersQueries():
 			g.askOn(p, l)
-		case p.peer == l.Peer: // it has gone back to an earlier release
+		case p.peer == l.Peer: // the peer now runs an earlier release, which answers no queries
 			g.giveUp(p)
 		case p.absence.IsReplacedBy(l.Address):
 			g.giveUp(p)
@@ -326,7 +329,7 @@ func (g *group) askReturningPeer(l *link) {
 func (t *Table) peerRetired(retired network.KnownPeer) {
 	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
 		g := t.byName[name]
-		if g == nil { // releasing another group's loans has ended it
+		if g == nil { // the group has ended during this loop
 			continue
 		}
 		p := g.borrowerOf(retired.ID)
@@ -372,7 +375,7 @@ func (g *group) removeBorrower(p *borrower) {
 	g.eraseBorrower(p)
 }
 
-// dropDoubts forgets the doubts of a subscription that is removed with its entries.
+// dropDoubts forgets the borrowers and queries of a group whose subscription is being removed.
 func (g *group) dropDoubts() {
 	for _, p := range g.doubts.borrowers {
 		loop.Stop(&p.timer)

@@ -11,7 +11,7 @@ import (
 // Feed implements dest.Sharing.
 func (t *Table) Feed(topic *dest.Destination, m *message.Message) (takers []*dest.Binding) {
 	var fed []string
-	if len(m.BrokerPath) > 0 && t.advertises { // a client's list is ignored
+	if len(m.BrokerPath) > 0 && t.advertises { // only a peer, not a client, may list fed groups
 		fed = network.FedGroups(m)
 	}
 	for _, h := range topic.Shared {
@@ -42,8 +42,8 @@ func (t *Table) Feed(topic *dest.Destination, m *message.Message) (takers []*des
 func (g *group) refuses(m *message.Message) message.Reason {
 	switch {
 	case len(m.BrokerPath) > 0 && !g.isHere() && !g.standsInFor(m.BrokerPath):
-		// An earlier broker did not know the group, and has sent other copies toward the members'
-		// brokers.
+		// An earlier broker did not know the group, and has sent separate copies of the message toward
+		// the members' brokers.
 		return message.NotTarget
 	case len(g.advertised) == 0, g.isHere() && g.sub.MembersMayRead(m.Destination):
 		return ""
@@ -54,8 +54,8 @@ func (g *group) refuses(m *message.Message) message.Reason {
 }
 
 // standsInFor reports whether this broker, although it has no members, adds a message with the path
-// via to the group. It does for a spoke, which may not know the group. It also does for a neighbour
-// that has kept the message, during an outage, for members that have left this broker since.
+// via to the group. It does so for a spoke, which may not know the group. It also does so for a
+// neighbour that kept the message, during an outage, for members that have since left this broker.
 func (g *group) standsInFor(via []message.BrokerID) bool {
 	return len(via) == 1 && (g.t.spokes[via[0]] || (!g.sub.Remote && g.t.Channels.HasDynamic(via[0])))
 }

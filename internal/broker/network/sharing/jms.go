@@ -20,10 +20,10 @@ const (
 	// maxDefinitionBytes limits the name, topic and selector of a group, as JSON, so that a
 	// routesCommand has room for routes too.
 	maxDefinitionBytes = maxCommandBytes - 10_000
-	// maxEndsSeen limits Table.endsSeen. The copies of one command arrive within moments.
+	// maxEndsSeen limits the remembered ids of unsubscribes. Their duplicates arrive within moments.
 	maxEndsSeen = 10_000
-	// leaveWait is how long an unsubscribe waits for the news that the members on other brokers have
-	// left, and leavePoll how often it looks. Their client may have closed them just before.
+	// An unsubscribe waits up to leaveWait to hear that the members on other brokers have left, and
+	// checks every leavePoll. The client may have closed those members just before.
 	leaveWait = 2 * time.Second
 	leavePoll = 10 * time.Millisecond
 )
@@ -36,8 +36,8 @@ type endCommand struct {
 	ID string `json:"id"`
 }
 
-// CheckMember implements dest.Sharing. As for any durable subscription, "in use" has the kind
-// NotFound, which stands for a plain JMSException.
+// CheckMember implements dest.Sharing. As for any durable subscription, the error for a
+// subscription in use has the kind NotFound, which clients see as a plain JMSException.
 func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Permissions) error {
 	name := info.SubscriptionName
 	id := network.JMSSubscriptionOf(name)
@@ -47,14 +47,14 @@ func (t *Table) CheckMember(info *message.ConsumerInfo, r *access.Permissions) e
 	if err := checkDefinition(id, info); err != nil {
 		return err
 	}
-	// The group keeps messages while nobody is connected, so it cannot follow its members'
-	// permissions.
+	// The group keeps messages while nobody is connected, so it cannot filter them by its members'
+	// permissions. Each member must therefore be allowed to read the whole topic or wildcard.
 	if !r.HasAll(access.Read, []string{info.Destination.Name}) {
 		return r.DenyStored("join shared subscription "+string(id), info.Destination,
 			"each member needs permission to read all that the wildcard matches")
 	}
 	if g := t.byName[name]; g != nil && g.hasMembers() {
-		return nil // after a partition, another definition may have members too
+		return nil // after a partition, the name may also be in use with another topic or selector
 	}
 	for _, other := range t.byJMS[id] {
 		if other.name == name {
@@ -112,7 +112,8 @@ func (g *group) replaceOthers(by *access.Permissions) {
 	}
 }
 
-// Find returns the durable subscription of a JMS name, or nil. Of several it prefers one in use.
+// Find returns the durable subscription of a JMS shared subscription, or nil. If the name exists
+// with several topics or selectors, Find prefers a subscription that has members.
 func (t *Table) Find(id network.JMSSubscription) *dest.Durable {
 	all := t.byJMS[id]
 	if len(all) == 0 {
@@ -176,7 +177,7 @@ func (g *group) checkEnd() error {
 		return message.Errorf(message.NotFound, "shared subscription %s is in use; close its consumers"+
 			" on all brokers first", g.jms)
 	case slices.ContainsFunc(g.routes, func(p path) bool { return p.Down }):
-		// The unreachable broker may have members. If it has none, it would bring the group back.
+		// The unreachable broker may have members. Even without any, it would recreate the group later.
 		return message.Errorf(message.IllegalState, "shared subscription %s is also on a broker that"+
 			" cannot be reached; unsubscribe when the bridges are up", g.jms)
 	}
@@ -189,8 +190,8 @@ func (g *group) endEverywhere(why string) {
 	g.end(endCommand{Group: g.name, ID: id}, why)
 }
 
-// end passes the command on, and removes the group here. The command takes the same links as the
-// member routes, so the routes of a later subscription cannot overtake it.
+// end passes an unsubscribe on to the peers, and removes the group here. The command takes the same
+// links as the member routes, so the routes of a later subscription cannot overtake it.
 func (g *group) end(c endCommand, why string) {
 	t := g.t
 	if t.endsSeen == nil || len(t.endsSeen) == maxEndsSeen {

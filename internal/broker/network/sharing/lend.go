@@ -15,16 +15,16 @@ import (
 const (
 	// maxLentBytes limits the unanswered loans of a route, which stay in memory on its brokers.
 	maxLentBytes = 4 << 20
-	// A route pauses when a loan comes back, for twice as long each time.
+	// A route pauses its lending when a loan is given back. The pause doubles within these limits.
 	firstPause, longestPause = 20 * time.Millisecond, time.Second
-	// cautionTime is how long after a pause lender.limit applies. A loan that has not come back by
-	// then is with a member, which may want many more before it acknowledges any.
+	// cautionTime is how long after a pause a route's loans are limited by lender.limit. A loan that
+	// is not back by then is with a member, which may want many more before it acknowledges any.
 	cautionTime = loanWait + 2*loanSweep
-	// roomPoll is how often a route looks whether its congested link has drained.
+	// roomPoll is how often a route checks whether its congested link has drained.
 	roomPoll = 10 * time.Millisecond
-	// deniedWait is how long a route leaves out a topic to which the peer refuses its writes.
+	// deniedWait is how long a route lends no message of a topic after the peer has denied access.
 	deniedWait = 10 * time.Second
-	// maxDenied limits how many such topics it remembers.
+	// maxDenied limits how many denied topics a route remembers.
 	maxDenied = 1000
 )
 
@@ -37,13 +37,13 @@ type lender struct {
 
 	lent  int
 	bytes int64
-	// limit is the most unanswered loans until cautiousUntil. It starts again at 1 after a loan has
-	// come back, and grows with each acknowledgement.
+	// limit caps the unanswered loans until cautiousUntil. It restarts at 1 when a loan is given back,
+	// and grows by 1 with each consumed loan.
 	limit         int
 	cautiousUntil time.Duration
 
 	pause  time.Duration
-	resume time.Duration // the end of the pause
+	resume time.Duration // when the pause after a returned loan ends
 	denied map[message.Destination]time.Duration
 }
 
@@ -67,7 +67,7 @@ func (g *group) updateLenders() {
 		}
 		x := old[p.lenderKey()]
 		if x == nil || kept[x] {
-			// The limit starts at 1, or members that live for one message would each draw a whole window.
+			// The limit starts at 1, or members that close after one message would each get a whole window.
 			x = &lender{g: g, path: p, limit: 1, cautiousUntil: g.cautiousUntil}
 			// The lender has a client's traits, so that it owns message groups, and so that its loans get
 			// the redelivered flag after a crash.
@@ -137,8 +137,8 @@ func (x *lender) DecideEntry(e *queue.Entry, now time.Duration) message.Decision
 	return message.Decision{}
 }
 
-// Declines implements queue.Relay. Two brokers whose lenders own one message group toward each
-// other would otherwise return each other's loans without end.
+// Declines implements queue.Relay. Without it, two brokers that each assign a JMSXGroupID to their
+// route to the other would return each other's loans for ever.
 func (x *lender) Declines(e *queue.Entry) bool {
 	v := x.DecideEntry(e, x.g.t.Runtime.Mono())
 	return v.Outcome == message.Refuse && v.Wake == message.WakeNever
@@ -157,7 +157,7 @@ func (x *lender) Take(e *queue.Entry) bool {
 	}
 	m := network.Loan{Group: x.g.name, Target: x.origin()}.Of(e.Message)
 	x.link.Lender.Lend(m, e.RedeliveryCount(), func(a network.LoanAnswer) {
-		if x.g.sub == sub { // otherwise the entry has gone with its subscription
+		if x.g.sub == sub { // otherwise the subscription was removed, and the entry with it
 			x.answered(e, a)
 		}
 	})
@@ -169,7 +169,7 @@ func (x *lender) answered(e *queue.Entry, a network.LoanAnswer) {
 	x.lent--
 	x.bytes -= e.Message.Size()
 	switch now := t.Runtime.Mono(); {
-	case e.Removed(): // for example by an operator
+	case e.Removed(): // the entry was deleted meanwhile, for example by an operator
 	case a.Refusal == "":
 		x.limit = min(x.limit+1, maxWindow)
 		x.pause = 0

@@ -18,16 +18,16 @@ import (
 // The side of a link that forwards messages sends the first three commands, and receives the
 // others.
 const (
-	// kindHello has roleSpoke, or roleOther, which asks for the routes of every group. Even a spoke
-	// hears of every group of JMS, because its clients may unsubscribe or replace any.
+	// kindHello carries the sender's role: roleSpoke, or roleOther, which asks for the routes of every
+	// group. Even a spoke is sent all JMS groups, because its clients may unsubscribe any of them.
 	kindHello = "share-hello"
-	// kindAsk has the name of a group. It is answered with kindRoutes, even if there is no route, and
-	// asks for all later changes until kindForget.
+	// kindAsk carries the name of a group. It is answered with kindRoutes, even if there is no route,
+	// and subscribes to later changes of the group's routes until kindForget.
 	kindAsk    = "share-ask"
 	kindForget = "share-forget"
-	// kindRoutes has a routesCommand, which replaces the last one for its group.
+	// kindRoutes carries a routesCommand, which replaces the previous routes of its group.
 	kindRoutes = "share-offer"
-	// kindEnd has an endCommand.
+	// kindEnd carries an endCommand, which unsubscribes a durable JMS group.
 	kindEnd = "share-end"
 
 	roleSpoke, roleOther = "spoke", "other"
@@ -36,7 +36,7 @@ const (
 const (
 	maxGroupsPerLink = 10_000
 	maxNameBytes     = 4096
-	// maxCommandBytes fits a ControlCommand whatever its characters. The farthest routes are left out.
+	// maxCommandBytes fits a ControlCommand in any encoding. Routes that exceed it are left out.
 	maxCommandBytes = 40_000
 )
 
@@ -50,14 +50,14 @@ type routesCommand struct {
 // link is a channel to a peer that is not a static bridge.
 type link struct {
 	*channels.Link
-	asked  int // the number of groups of which it is an asker
-	groups int // the number of groups for which it has advertised routes
+	asked  int // the number of groups that the peer has requested with kindAsk
+	groups int // the number of groups for which the peer has advertised routes
 	// hasSpoken means that the peer has sent a command of this package, and so has accepted the link.
 	hasSpoken bool
 	direct    []message.BrokerID // the other neighbours with which the peer is directly linked
 
-	batches []*batch // not sent yet
-	settle  string   // the number of the peer's kindSettle that waits for the store
+	batches []*batch // queries and answers about loans that are not sent yet
+	settle  string   // the number of the peer's kindSettle that waits for the disk, or ""
 }
 
 func (t *Table) findLink(match func(*link) bool) *link {
@@ -69,8 +69,8 @@ func (t *Table) findLink(match func(*link) bool) *link {
 	return nil
 }
 
-// understands reports whether the peer accepts commands about a group. Any other would make it
-// close the link.
+// understands reports whether the peer accepts commands about a group. A command about a group that
+// it does not accept would make the peer close the link.
 func (l *link) understands(group string) bool {
 	isJMS := network.JMSSubscriptionOf(group) != ""
 	return validName(group) && (!isJMS || l.Level >= network.JMSGroupLevel)
@@ -129,7 +129,7 @@ func (t *Table) linkOpened(c *channels.Link) {
 	l := &link{Link: c}
 	t.links[c] = l
 	if c.Receives {
-		t.doubtAnswers(c.Peer) // it may replace a link whose end has gone unnoticed here
+		t.doubtAnswers(c.Peer) // the new link may replace one that has broken unnoticed
 	}
 	if !c.Forwards {
 		return
@@ -240,7 +240,7 @@ func (g *group) answer(l *link) {
 		g.sendRoutes(l, new(g.outlook()), true)
 		return
 	}
-	// A hub answers its spokes together. No command has this text, so the next update sends one.
+	// Let the next update answer all spokes together. "?" differs from every command, so it will send.
 	g.sentRoutes[l] = "?"
 	g.updateSoon()
 }
@@ -322,7 +322,7 @@ func (g *group) commandFor(l *link, o *outlook, isAsked bool) string {
 	return string(encode(c))
 }
 
-// withoutDetours leaves out the routes whose next broker advertises them to a link's peer directly.
+// withoutDetours leaves out the routes that a link's peer gets directly from their next broker.
 func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
 	isDetour := func(r route) bool {
 		return len(r.Path) > 1 && slices.Contains(l.direct, r.Path[len(r.Path)-2])
@@ -333,18 +333,19 @@ func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
 		return needed
 	}
 	// An empty list could arrive before the direct routes, and the peer would then delete the group's
-	// messages (invariant 5). Routes without windows prevent that, and seldom change.
+	// messages. Sending the routes without windows prevents that, and they seldom change.
 	for i := range routes {
 		routes[i].dropWindow()
 	}
 	return routes
 }
 
-// reviewRoutes is called when a neighbour's direct links may have changed. The member routes go out
-// at once, so that they precede a roaming broadcast which that neighbour repeats around a lost
-// link.
+// reviewRoutes is called when a neighbour's direct links may have changed. If the neighbour has
+// lost a link, it is sent the member routes at once. They then precede any broadcast (package
+// roaming) that is repeated around the lost link.
 func (t *Table) reviewRoutes(message.BrokerID) {
-	if !t.Runtime.Roaming { // a new member does not wait for a stalled link, so it needs the detours
+	// Without roamingClients a new member does not wait for a stalled link, so no route is left out.
+	if !t.Runtime.Roaming {
 		return
 	}
 	for _, l := range t.askAll {
@@ -431,8 +432,8 @@ func (l *link) admitAll(c *routesCommand, here message.BrokerID) (routes []route
 	return routes, id != "" || c.Selector == ""
 }
 
-// createFor creates the subscription for members elsewhere. It fails if only a later release can
-// parse the selector. The messages then take the network durable subscription to that broker.
+// createFor creates the group's subscription for members on other brokers. It fails if this release
+// cannot parse the selector. The messages then reach those brokers by network durables.
 func (g *group) createFor(c *routesCommand) bool {
 	sel, err := selector.Parse(c.Selector)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 
 // This file has the commands about loans in doubt, and how a borrower answers a query.
 
-// Each of these commands has a keysCommand.
+// The body of each of these commands is a keysCommand.
 const (
 	// kindQuery asks what has become of loans. Each key is answered once, when its loan has ended.
 	kindQuery = "share-query"
-	// kindConsumed answers that a member has consumed them.
+	// kindConsumed answers that a member has consumed the queried loans.
 	kindConsumed = "share-consumed"
-	// kindReturned answers that no member on or behind this broker has them or has consumed them.
+	// kindReturned answers that no member on or behind this broker holds or has consumed the loans.
 	kindReturned = "share-returned"
 )
 
@@ -57,8 +57,8 @@ func splitKeys(joined []byte) (keys []loanKey, valid bool) {
 
 type keysCommand struct {
 	Group string `json:"group"`
-	// Via has the brokers that the messages or their query have passed. The query does not go back to
-	// them, because they wait for its answer.
+	// Via lists the brokers that the messages or their query have passed. The query is not relayed to
+	// those brokers, because they wait for its answer.
 	Via  []message.BrokerID `json:"via,omitempty"`
 	Keys []byte             `json:"keys"`
 }
@@ -88,18 +88,18 @@ func (b *batch) takes(kind, group string, via []message.BrokerID) bool {
 	return isSame && len(b.keys) < keysPerCommand
 }
 
-// behindLoans is the order of the commands that settle loans.
+// behindLoans keeps a command behind all topic messages on its link, and so behind the loans.
 var behindLoans = message.Order{Follows: message.AllTopics}
 
 func (l *link) sendBatches() {
 	for _, b := range l.batches {
 		c := keysCommand{Group: b.group, Via: b.via, Keys: joinKeys(b.keys)}
 		text := encode(c)
-		for len(text) > maxCommandBytes { // a client can send a message with any path
+		for len(text) > maxCommandBytes { // a client can forge a broker path of any length
 			c.Via = c.Via[(len(c.Via)+1)/2:]
 			text = encode(c)
 		}
-		// A query must not pass the loans that it asks about.
+		// A query must not overtake the loans that it asks about.
 		l.SendInOrder(b.kind, string(text), behindLoans)
 	}
 	l.batches = nil
@@ -132,7 +132,7 @@ func (t *Table) onQuery(l *link, body string) bool {
 	for _, key := range keys {
 		isOpen := g != nil && g.loans.open[key] != nil
 		switch {
-		case !isOpen && t.consumed.has(key): // an open loan is a later message with the same id
+		case !isOpen && t.consumed.has(key): // an open loan would be a later message with the same id
 			t.reply(l, c.Group, key, true)
 		case g == nil || !g.answerLater(l, key, via):
 			t.reply(l, c.Group, key, false)
@@ -142,21 +142,21 @@ func (t *Table) onQuery(l *link, body string) bool {
 }
 
 // answerQueriesOnly sets up a broker without advisorySupport. It shares no group, but its peers may
-// ask about loans from the time before that was set.
+// ask about loans from before advisorySupport was turned off.
 func (t *Table) answerQueriesOnly() {
 	t.Channels.Handle(kindQuery, func(from *channels.Link, body string) bool {
 		return len(body) <= maxCommandBytes && t.onQuery(&link{Link: from}, body)
 	})
 }
 
-// answerLater reports whether a member may still have a message, and then answers the query when
-// that is known.
+// answerLater reports whether a member may still have a queried loan. If so, the query is answered
+// once the loan's outcome is known.
 func (g *group) answerLater(asker *link, key loanKey, via []message.BrokerID) bool {
 	b := g.loans.open[key]
 	switch {
 	case b == nil:
 		return g.passQueryOn(asker, key, via)
-	case b.from != asker.Peer: // the message took another path, on which it is asked for too
+	case b.from != asker.Peer: // the loan came from another peer, which sends its own query
 		return false
 	}
 	b.asker = asker

@@ -17,14 +17,14 @@ import (
 
 const (
 	recordPrefix = "share/"
-	// borrowerPrefix is separate, because earlier releases read each record of a group as member
-	// routes.
+	// borrowerPrefix differs from recordPrefix, because earlier releases read every record under
+	// recordPrefix as member routes.
 	borrowerPrefix = "share-borrower/"
 	recordVersion  = 1
 )
 
-// record is the stored form of memberRoutes or of a borrower. The record for dest.Durable.Remote
-// has only the version.
+// record is the stored form of memberRoutes or of a borrower. The record that marks a group as
+// REMOTE has only the version.
 type record struct {
 	Version  int              `json:"version"`
 	Peer     message.BrokerID `json:"peer,omitempty"`
@@ -37,11 +37,11 @@ type record struct {
 	InDoubtTimeout time.Duration `json:"inDoubtTimeout,omitempty"`
 }
 
-// memberRoutes are the routes that a peer last advertised for a group, narrowed to what the link
+// memberRoutes are the routes that a peer last advertised for a group, restricted to what the link
 // may carry. They outlive the link, so that the group keeps its messages during an outage.
 type memberRoutes struct {
 	record
-	link   *link // nil while it is down
+	link   *link // nil while the link to the peer is down
 	stored []byte
 }
 

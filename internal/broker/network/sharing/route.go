@@ -20,8 +20,8 @@ const (
 
 // route leads to members of a group.
 type route struct {
-	// Path begins with the members' broker and ends with the peer that advertises the route. In a sum
-	// of routes, which a hub sends to a spoke, all brokers but the last are "".
+	// Path begins with the members' broker and ends with the peer that advertises the route. In a
+	// summary of several routes, which a hub sends to a spoke, all brokers but the last are "".
 	Path []message.BrokerID `json:"path"`
 	// Topics and Excluded are the names and patterns that the route carries, and their exceptions.
 	Topics   []string `json:"topics"`
@@ -34,11 +34,11 @@ type route struct {
 	// Members is the number of connected members, and Window the sum of their prefetch sizes.
 	Members int `json:"members,omitempty"`
 	Window  int `json:"window,omitempty"`
-	// Down means that a link on the route is down. Only the durable groups of JMS have it.
+	// Down means that a link on the route is down. It is set only for durable JMS groups.
 	Down bool `json:"down,omitempty"`
 }
 
-// path is a route and the link on which it begins, which is nil while that is down.
+// path is a route and its first link. link is nil while that link is down.
 type path struct {
 	route
 	link *link
@@ -89,7 +89,7 @@ func topicNamed(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-// admit narrows a route that the peer advertises to what the link may carry, and reports whether
+// admit restricts a route that the peer advertises to what the link may carry, and reports whether
 // anything is left.
 func (l *link) admit(r route, topic message.Destination, here message.BrokerID) (route, bool) {
 	t := &l.Terms
@@ -150,10 +150,10 @@ func intersect(a, b policy.List) (both policy.List) {
 // chooseRoutes keeps the best route to each broker: that of the best rank, then the shortest.
 // A route that carries other topics is no alternative, so it is kept too.
 //
-// It also keeps the shorter routes of a worse rank. While a fault is still becoming known, the best
-// routes of all of a broker's neighbours can lead through that broker. It would then be sent no
-// route, and delete the group's messages. No fault changes the shortest routes, so those prevent
-// that.
+// It also keeps the shorter routes of a worse rank. While news of a fault is still spreading, the
+// best routes of all of a broker's neighbours can lead through that broker. That broker would then
+// be sent no route, and delete the group's messages. The shortest routes prevent that, because no
+// fault changes them.
 func (g *group) chooseRoutes() {
 	var all []path
 	for _, mr := range g.advertised {
@@ -173,7 +173,7 @@ func (g *group) chooseRoutes() {
 		terms  string
 		down   bool
 	}
-	shortest := map[key]int{} // among the routes that are kept
+	shortest := map[key]int{} // the least length among the routes kept so far
 	g.routes = nil
 	g.shorter = nil
 	for _, p := range all {
@@ -181,7 +181,7 @@ func (g *group) chooseRoutes() {
 		k := key{p.origin(), p.terms(), isSum && p.Down}
 		length, seen := shortest[k]
 		switch {
-		case !seen, isSum && p.Window > 0: // two sums may stand for different members
+		case !seen, isSum && p.Window > 0: // two hubs' summaries may stand for different members
 			g.routes = append(g.routes, p)
 		case !isSum && len(p.Path) < length:
 			g.shorter = append(g.shorter, p.route)
@@ -192,8 +192,8 @@ func (g *group) chooseRoutes() {
 	}
 }
 
-// ownRoutes returns the routes to this broker's members: to the connected ones, and to all sessions
-// if those may read more.
+// ownRoutes returns the routes to this broker's members: one for the connected members, and one for
+// all members, including offline sessions, if those may read other topics.
 func (g *group) ownRoutes() (own []route) {
 	if !g.isHere() {
 		return nil
@@ -216,15 +216,14 @@ func (g *group) ownRoutes() (own []route) {
 	return own
 }
 
-// outlook has the routes that a group can advertise. Computing it once saves a hub work for each
-// spoke.
+// outlook has the routes that a group can advertise. A hub computes it once for all its spokes.
 type outlook struct {
 	own    []route
-	onward []route // best first, with this broker in their paths
+	onward []route // the peers' routes, best first, with this broker added to their paths
 	sums   []sum
 }
 
-// sum stands for all onward routes that differ only in their brokers.
+// sum is a hub's summary of the routes that differ only in the brokers on their paths.
 type sum struct {
 	route
 	all    share
@@ -249,8 +248,8 @@ func (g *group) outlook() (o outlook) {
 		}
 		r, via := p.route, p.Path[len(p.Path)-1]
 		if r.origin() == "" {
-			// This broker got the sum as a spoke. The sum may lead back, so it only says that the group
-			// exists.
+			// This broker got the summary route as a spoke. It may lead back to the peer that receives it,
+			// so pass on only that the group exists.
 			r.dropWindow()
 		}
 		r.Path = append(slices.Clip(r.Path), here)

@@ -37,21 +37,21 @@ type Table struct {
 
 	byName  map[string]*group
 	groups  []*group                // in creation order
-	byTopic nameindex.Index[*group] // those that have a subscription
-	// byJMS has the groups of JMS that have a subscription. One name has several only while brokers
-	// disagree about its topic or selector.
+	byTopic nameindex.Index[*group] // the groups that have a subscription
+	// byJMS has the JMS groups that have a subscription. One name has several groups only while
+	// brokers disagree about its topic or selector.
 	byJMS    map[network.JMSSubscription][]*group
 	created  uint64
-	endsSeen map[string]bool // by endCommand.ID
+	endsSeen map[string]bool // the ids of the unsubscribes that this broker has executed
 
 	links   map[*channels.Link]*link
-	greeted []*link                   // those whose peers have sent kindHello, oldest first
-	askAll  []*link                   // those of them whose peers are no spokes
+	greeted []*link                   // the links whose peers have sent kindHello, oldest first
+	askAll  []*link                   // the greeted links whose peers want all groups: not spokes
 	spokes  map[message.BrokerID]bool // the peers that are spokes
 
-	started  time.Duration // monotonic
+	started  time.Duration // when this broker started; monotonic
 	answers  map[message.BrokerID]*answers
-	rounds   uint64 // the number of the latest kindSettle
+	rounds   uint64 // numbers the kindSettle commands that this broker sends
 	consumed consumedSet
 }
 
@@ -173,7 +173,7 @@ func (t *Table) subscriptionRemoved(s *dest.Durable) {
 	}
 }
 
-// group is one shared subscription. It exists without sub while a spoke has asked for it.
+// group is one shared subscription. sub is nil if the group exists only because a spoke asked.
 type group struct {
 	t      *Table
 	name   string
@@ -182,13 +182,13 @@ type group struct {
 	sub    *dest.Durable
 
 	members    members
-	advertised []*memberRoutes // oldest first
-	routes     []path          // the best of the advertised ones, best first
-	shorter    []route         // see chooseRoutes
+	advertised []*memberRoutes // the routes that each peer has advertised, oldest first
+	routes     []path          // the best advertised route to each broker, best first
+	shorter    []route         // shorter but worse routes, which are only advertised onward
 	lenders    []*lender
 	loans      borrowed
 	doubts     doubts
-	// cautiousUntil is the latest lender.cautiousUntil. A new lender inherits it.
+	// cautiousUntil is when the lenders' limits after a returned loan end. A new lender inherits it.
 	cautiousUntil time.Duration
 
 	askers     []*link          // the links that have asked for this group by name
@@ -245,7 +245,7 @@ func (g *group) isHere() bool {
 // hasEnded reports whether the group has no member on any broker that this one knows of.
 func (g *group) hasEnded() bool { return len(g.advertised) == 0 && !g.isHere() }
 
-// changed updates the group at once if it begins or ends, and otherwise soon.
+// changed updates the group's routes at once if the group begins or ends, and otherwise soon.
 func (g *group) changed() {
 	alone := len(g.t.links) == 0 && len(g.advertised) == 0
 	begins := len(g.routes) == 0 && len(g.sentRoutes) == 0
@@ -293,7 +293,7 @@ func (g *group) update() {
 	g.dropIfUnused()
 }
 
-// release forgets the subscription, which is removed or about to be.
+// release detaches the group from its durable subscription, which is removed or about to be.
 func (g *group) release() {
 	if g.sub == nil {
 		return
@@ -303,7 +303,7 @@ func (g *group) release() {
 	g.dropRoutes(func(*memberRoutes) bool { return true })
 	g.chooseRoutes()
 	g.updateLenders()
-	if g.sub.Remote && g.t.Runtime.Persistent { // the flag stays, so that the end is not advertised
+	if g.sub.Remote && g.t.Runtime.Persistent { // Remote stays set, so no removal is advertised
 		g.t.Journal.DeleteRecord(g.key())
 	}
 	g.setSubscription(nil)
