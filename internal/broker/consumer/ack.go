@@ -19,7 +19,7 @@ type Transactions interface {
 	Find(id message.TransactionID) Transaction
 	// NotStarted returns the error for a command that names an unknown transaction.
 	NotStarted(id message.TransactionID) error
-	// AckAfterPrepare returns the result of an acknowledgement in a branch that is prepared.
+	// AckAfterPrepare returns the result of an acknowledgement in a prepared XA transaction.
 	AckAfterPrepare(id message.TransactionID) error
 }
 
@@ -43,8 +43,8 @@ func (s *Set) transaction(id message.TransactionID) Transaction {
 	return s.txs.Find(id)
 }
 
-// Acknowledge executes a MessageAck. If it asks for a response, that is sent when its effect is
-// durable.
+// Acknowledge executes a MessageAck. Outside a transaction, a requested response is sent when the
+// acknowledgement is durable.
 func (s *Set) Acknowledge(a *message.MessageAck) {
 	err := s.acknowledge(a)
 	if err != nil || !a.ResponseRequired || !a.Transaction.IsZero() {
@@ -82,7 +82,8 @@ func (s *Set) acknowledge(a *message.MessageAck) error {
 	return c.ackWindow(a)
 }
 
-// OnlyCounts reports whether the message ids of an acknowledgement are ignored.
+// OnlyCounts reports whether an acknowledgement is for non-durable topic messages, which are only
+// counted, so that its message ids are ignored.
 func (s *Set) OnlyCounts(a *message.MessageAck) bool {
 	c := s.byID[a.Consumer]
 	return c != nil && c.onlyCounts(a)
@@ -109,12 +110,12 @@ func (c *Consumer) ackWindow(a *message.MessageAck) error {
 	r, err := c.window.Find(a)
 	if err != nil {
 		if c.dispatched == 0 && !transacted {
-			return nil // after a failover, for a message of the previous connection
+			return nil // the client has failed over, and got the message on its previous connection
 		}
 		return s.failAck(a, err)
 	}
 	if Consumes(a) {
-		c.measure(min(r.Len(), max(1, int(a.Count)))) // a range can include acknowledged ones
+		c.measure(min(r.Len(), max(1, int(a.Count)))) // the range can include acknowledged messages
 	}
 	if !transacted || !Consumes(a) {
 		c.apply(a, r)

@@ -14,10 +14,10 @@ import (
 // result. Hopwire's client reads this; other clients ignore the field.
 const (
 	BrowseCut      = 1 // more messages match
-	BrowseMaybeCut = 2 // none of the next BrowseLookahead entries matches, but there are more
+	BrowseMaybeCut = 2 // none of the next BrowseLookahead entries matches, but more follow
 )
 
-// BrowseLookahead is how many entries a browser examines after its limit for one more match.
+// BrowseLookahead is how many entries a browser at its limit searches for one more match.
 const BrowseLookahead = 1000
 
 // BrowseSlice is how many entries a browser examines before it yields the loop.
@@ -30,23 +30,23 @@ const BrowseSlice = 1000
 type browser struct {
 	c       *Consumer
 	queues  []*dest.Destination // queues[0] is being browsed
-	counted []*dest.Destination // whose BrowserCount includes it
+	counted []*dest.Destination // the queues whose BrowserCount includes this browser
 	view    *queue.Browser
-	next    []*queue.Entry // to be sent before the view continues
+	next    []*queue.Entry // entries to send before more are taken from view
 	sent    int
-	limit   int   // 0 for none
+	limit   int   // the most messages to send; 0 for no limit
 	beyond  int   // entries examined since the limit was reached
-	cut     int32 // for the end marker
-	pulls   int   // outstanding, with prefetch 0
+	cut     int32 // 0, BrowseCut or BrowseMaybeCut, for the end-of-browse marker
+	pulls   int   // the unanswered pulls of a browser with prefetch 0
 	reading bool
 	yielded bool
 	done    bool
 
-	paged    bool      // next is from the store, and is charged to the budget
-	unsent   int64     // charged bytes that this call of run has passed to the connection
-	blocked  bool      // it has found its next message, and has no capacity for it
-	wait     *ReadWait // set while it waits for the budget
-	admitted bool      // the budget has let it take one step
+	paged    bool      // next was read from the store, and counts against the ReadBudget
+	unsent   int64     // bytes in the ReadBudget that the current run has sent
+	blocked  bool      // the next message is found, but the client has no room for it
+	wait     *ReadWait // set while the browser waits for the ReadBudget
+	admitted bool      // the ReadBudget has just given the browser its turn
 }
 
 func (c *Consumer) startBrowser() {
@@ -183,7 +183,7 @@ func (b *browser) send(e *queue.Entry) {
 	c.conn.Deliver(c.info.ID, from, c.withDeliveryID(e.Message, from), e.RedeliveryCount())
 }
 
-// freeWhenSent frees the messages that run has sent, once they have left the process.
+// freeWhenSent frees the ReadBudget of the messages just sent, once they are written to the socket.
 func (b *browser) freeWhenSent() {
 	bytes, reads := b.unsent, &b.c.m.reads
 	if bytes == 0 {
@@ -232,8 +232,9 @@ func (b *browser) putBack() {
 	}
 }
 
-// wants hides expired entries and those that an unfinished transaction has sent or acknowledged.
-// A durable subscription with a wildcard may also have messages that the user may not read.
+// wants reports whether the browser shows an entry. It hides expired entries, those that an open
+// transaction has sent or acknowledged, and those of a durable subscription that the user may not
+// read.
 func (b *browser) wants(e *queue.Entry) bool {
 	if b.queues[0].Durable != nil && !b.c.mayRead(e) {
 		return false
@@ -251,7 +252,7 @@ func (b *browser) advance() (work int) {
 		b.view = d.Queue.Browse()
 		b.view.Select(b.c)
 	}
-	if b.isAtLimit() { // BrowseLookahead counts all entries
+	if b.isAtLimit() { // BrowseLookahead also counts the entries that do not match
 		b.view.Select(nil)
 	}
 	work, isComplete := b.view.Skip()

@@ -9,18 +9,18 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// hopwire drain must see a whole backlog before it moves any of it; see network.DrainPrefix.
+// isDrain reports whether a connection is from hopwire drain, which must browse whole queues.
 
 func isDrain(c *conn.Conn) bool { return strings.HasPrefix(string(c.ID), network.DrainPrefix) }
 
-// drainsSubscription reports whether a browser is a drain's, and names a subscription that exists.
+// drainsSubscription reports whether hopwire drain asks to browse an existing durable subscription.
 func (s *Set) drainsSubscription(info *message.ConsumerInfo) bool {
 	sub := s.m.dests.FindDurable(info.ClientID, info.SubscriptionName)
 	return isDrain(s.conn) && sub != nil && sub.Matches(info)
 }
 
-// adaptToDrain lifts the limit for a drain or a search, and reports whether the browser is that of
-// a subscription.
+// adaptToDrain lifts maxBrowsePageSize for hopwire drain and for searches. It reports whether the
+// browser reads a durable subscription, and then sets it up for that.
 func (b *browser) adaptToDrain() (ofSubscription bool) {
 	c := b.c
 	if isDrain(c.conn) || strings.HasPrefix(c.conn.ClientID, network.SearchPrefix) {
@@ -31,7 +31,7 @@ func (b *browser) adaptToDrain() (ofSubscription bool) {
 	}
 	sub := c.m.dests.FindDurable(c.info.ClientID, c.info.SubscriptionName)
 	b.queues = []*dest.Destination{sub.Dest}
-	plain := *c.info // or its advisories would announce a subscriber
+	plain := *c.info // without the name, so that advisories announce no durable subscriber
 	plain.SubscriptionName, plain.Selector = "", ""
 	c.info, c.selector = &plain, nil
 	return true

@@ -9,22 +9,22 @@ import (
 
 // Network is the other brokers. Package roaming implements it.
 type Network interface {
-	// WhenKnown calls done when they know this broker's consumers, or as incomplete when one has not
-	// answered in time.
+	// WhenKnown calls done when the other brokers know this broker's consumers. incomplete means that
+	// a broker has not answered in time.
 	WhenKnown(done func(incomplete bool))
-	// Fetch asks them for a message of some queues. It calls done when each has forwarded one, has
-	// none, or has not answered in time. If only is not nil, only these neighbours and the brokers
-	// behind them are asked. It may call done before it returns.
+	// Fetch asks the other brokers to forward a message of the given queues. It calls done, perhaps
+	// before it returns, when each has forwarded a message, has none, or has timed out. A non-nil only
+	// limits the fetch to those neighbours and the brokers behind them.
 	Fetch(queues message.Destination, only []message.BrokerID, done func())
 }
 
 // SetNetwork connects the other brokers.
 func (m *Manager) SetNetwork(n Network) { m.network = n }
 
-// awaitsNetwork reports whether the consumer is confirmed only when the other brokers know it. With
-// roamingClients, what its client does next may happen on any of them, and a message that is
-// published there would be lost to a subscription that they do not know. Distant brokers know a
-// temporary queue only by its consumer. The message of any other queue waits.
+// awaitsNetwork reports whether the client's subscribe is answered only when the other brokers know
+// the consumer. With roamingClients, the client may next publish on any broker, and a broker drops
+// a topic message for a subscription that it does not know. The same holds for virtual destinations
+// and temporary queues. An ordinary queue needs no wait, as it keeps its messages.
 func (c *Consumer) awaitsNetwork() bool {
 	if !c.m.rt.Roaming || !c.info.ResponseRequired || c.info.Browser || c.conn.IsBridge {
 		return false
@@ -51,7 +51,7 @@ func (c *Consumer) confirmWhenKnown() {
 		due++
 		c.m.journal.WhenDurable(arrive)
 	}
-	// A framework may open a consumer for each message.
+	// A framework may open a consumer for each message, so do not wait again for a known subscription.
 	lasting := c.lastingDemand()
 	if lasting != nil && lasting.IsKnown {
 		arrive()

@@ -36,39 +36,39 @@ type Consumer struct {
 	conn     *conn.Conn
 	info     *message.ConsumerInfo
 	selector *selector.Selector
-	members  []message.Destination // of info.Destination
-	scope    []message.Destination // its keys in Manager.wildcards; see access.Confiner
+	members  []message.Destination // info.Destination, split if it is a composite
+	scope    []message.Destination // its wildcards, restricted to what its user may read
 	mixed    bool                  // members has queues and topics
 	closed   bool
-	resumes  bool // its durable subscription is older than it
+	resumes  bool // the consumer has resumed an existing durable subscription
 
 	window     *inflight.Window
-	furthest   settled // the latest delivery among those that have left the window for good
+	furthest   settled // the latest delivery that has left the window for good
 	milestones milestones
 
-	lastTopicReturn int64 // the total of finished at that time
-	rollsBack       bool  // it has rolled back a transaction
+	lastTopicReturn int64 // finished.Total() when the client last gave back a topic message
+	rollsBack       bool  // the consumer has rolled back a transaction at least once
 
 	cursors   []cursor
 	durable   *dest.Durable
 	browser   *browser
 	pull      *pull
 	request   request
-	fetch     *fetchState     // nil until it has asked other brokers; see fetch.go
-	isolation *isolation      // nil unless it deals with a suspect; see isolation.go
-	credit    *credit         // nil unless it is under link credit
-	groups    network.Buckets // the message groups that it has taken, with a group lease
-	stamp     int64           // see dest.Registry.Seniority
+	fetch     *fetchState     // nil until the consumer has asked other brokers for a message
+	isolation *isolation      // nil unless the consumer runs or awaits a probation
+	credit    *credit         // nil unless the consumer uses AMQP link credit
+	groups    network.Buckets // the message groups that it owns, with networkGroupLease
+	stamp     int64           // orders exclusive consumers across brokers; lower is older
 
 	topics         []*dest.Destination
 	backlog        dest.Backlog
 	limit          pendingLimit
 	topicPrefetch  int
-	topicInFlight  int              // dispatched and not acknowledged at all
-	topicDelivered int              // acknowledged as delivered, but not as consumed
+	topicInFlight  int              // topic messages that are sent and not acknowledged at all
+	topicDelivered int              // topic messages acknowledged as delivered, but not as consumed
 	startSequence  int64            // the broker sequence when it was opened
 	recovered      *audit.Producers // the messages that it got as a retroactive consumer
-	tempWatch      bool             // see isTempWatch
+	tempWatch      bool             // the consumer is a client's list of temporary destinations
 	unanswered     bool             // the response to its ConsumerInfo is still to be sent
 
 	slow              slowState
@@ -78,7 +78,7 @@ type Consumer struct {
 	dispatched, acked int64
 	discarded         int
 
-	subscriber string // cached by withDeliveryID
+	subscriber string // identifies the subscriber in delivery ids; set on first use
 }
 
 type cursor struct {
@@ -95,7 +95,7 @@ func (c *Consumer) Number() uint64 { return c.number }
 // Conn returns the consumer's connection.
 func (c *Consumer) Conn() *conn.Conn { return c.conn }
 
-// Members returns the members of the consumer's destination.
+// Members returns the consumer's destination, split into its parts if it is a composite.
 func (c *Consumer) Members() []message.Destination { return c.members }
 
 // Durable returns the consumer's durable subscription, or nil.
@@ -187,7 +187,7 @@ func (c *Consumer) attachMembers() {
 		switch {
 		case name.IsAdvisory():
 			m.Events.AdvisorySubscribed.Notify(Subscribed{c, name})
-		case name.IsPattern(): // see below
+		case name.IsPattern(): // wildcards are attached after this loop
 		case !c.conn.Permissions.MayAutoCreate(name):
 			m.waiting[name] = append(m.waiting[name], c)
 		default:
@@ -202,8 +202,8 @@ func (c *Consumer) attachMembers() {
 	}
 }
 
-// fileWildcards indexes the consumer's wildcards, narrowed by its user's permissions, so that new
-// destinations find it.
+// fileWildcards indexes the consumer's wildcards, restricted to what its user may read, so that a
+// new destination finds the consumer.
 func (c *Consumer) fileWildcards() {
 	c.unfileWildcards()
 	for _, name := range c.members {
@@ -279,7 +279,7 @@ func (c *Consumer) Gate(time.Duration) message.Decision {
 	if c.isolated() {
 		return message.RefusedUntilReady(message.Isolated)
 	}
-	if !c.socketHasRoom() || c.m.rt.Stopping() { // a stop has cut the deliveries
+	if !c.socketHasRoom() || c.m.rt.Stopping() { // a stopping broker delivers nothing more
 		return message.RefusedUntilReady(message.LinkFull)
 	}
 	return message.Decision{}
@@ -299,7 +299,7 @@ func (c *Consumer) socketHasRoom() bool {
 // DecideEntry implements queue.Subscriber.
 func (c *Consumer) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision {
 	if c.durable != nil {
-		// The selector was applied on arrival. Take releases a message that is for nobody.
+		// The selector was applied on arrival. Take drops a message that no subscriber may ever read.
 		if !c.mayRead(e) && !c.durable.NeverDelivers(e.Message.Destination) {
 			return message.Refused(message.AccessDenied)
 		}
@@ -321,9 +321,9 @@ func (c *Consumer) mayRead(e *queue.Entry) bool {
 	return !c.isOutOfScope(topic) && c.conn.Permissions.Has(access.Read, topic)
 }
 
-// isOutOfScope reports whether a topic is outside the one pattern that the user may read. That is
+// isOutOfScope reports whether a topic is outside the only pattern that the user may read. That is
 // true for most messages of a shared subscription of many devices. Checking the permission instead
-// would fill each device's cache with the topics of all others.
+// would fill each device's permission cache with the topics of all other devices.
 func (c *Consumer) isOutOfScope(topic message.Destination) bool {
 	narrowed := len(c.scope) == 1 && len(c.members) == 1 && c.scope[0] != c.members[0]
 	return narrowed && !policy.Matches(c.scope[0], topic) && !topic.IsPattern()
@@ -390,7 +390,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	if m.GroupID != "" && d.LeasesGroups() {
 		c.takeGroup(m.GroupID)
 	}
-	// As in ActiveMQ, only consumers that compete for a group learn that they have got it.
+	// As in ActiveMQ, JMSXGroupFirstForConsumer is set only where consumers compete for the group.
 	if e.GroupFirst && (c.durable == nil || c.durable.IsShared()) {
 		m = m.Clone()
 		m.GroupFirst = true
@@ -426,7 +426,7 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 	case c.credit == nil || c.window.Capacity() == 0:
 		p.finish()
 	case p.mayFetch:
-		// The client of a drain sees the message only when the drain ends, so the drain must end at once.
+		// An AMQP client that drains its credit sees the message only when the drain ends, so end it now.
 		p.mayFetch = false
 		c.m.rt.Soon(p.answerEmpty)
 	}
@@ -460,7 +460,8 @@ func (c *Consumer) queueHolding(x *delivery) *dest.Destination {
 	return d
 }
 
-// takeGroup records that the consumer has received a message of a group, and advertises that.
+// takeGroup records that the consumer has received a message of a message group, and advertises the
+// group's bucket to the peers if it is new.
 func (c *Consumer) takeGroup(group string) {
 	bucket := network.BucketOf(group)
 	if c.groups.Has(bucket) {
@@ -469,7 +470,7 @@ func (c *Consumer) takeGroup(group string) {
 	c.groups.Add(bucket)
 	groups := c.groups
 	c.m.rt.Soon(func() {
-		if c.closed || c.groups != groups { // a later call advertises them all
+		if c.closed || c.groups != groups { // a later call advertises the newer set of buckets
 			return
 		}
 		c.m.Events.DemandChanged.Notify(c)
@@ -524,8 +525,8 @@ func (c *Consumer) close(report lastSeen) {
 		}
 	}
 	c.returnAll(report)
-	// No further acknowledgements will join the batch. Those of a topic's consumer are not stored, and
-	// each connection of a JMS client has one, for advisories.
+	// Write the consumer's acknowledgements now, because no more will follow. Skip that for topics,
+	// whose acknowledgements are not stored: every JMS connection has a topic consumer for advisories.
 	if len(c.cursors) > 0 {
 		m.journal.Hurry()
 	}

@@ -5,13 +5,13 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// credit is the state of a consumer under link credit, as AMQP has it. Such a consumer has prefetch
-// 0, and each unit of credit is an unanswered pull of its window or browser.
+// credit is the state of a consumer that uses AMQP link credit. Such a consumer has prefetch 0, and
+// each unit of credit counts as one unanswered pull.
 type credit struct {
 	limit   int64 // the deliveries so far plus the unused credit
-	granted int   // by the last command that gave any; it counts as the prefetch
+	granted int   // the credit after the last grant; it counts as the prefetch
 	choked  bool  // the connection's output was full, and Set.Resume has not run since
-	// released has the topic messages that the client has given back. They go before the backlog.
+	// released has the topic messages that the client has given back. They precede the backlog.
 	released []dest.BacklogItem
 }
 
@@ -117,7 +117,7 @@ func (s *Set) Release(cmd *message.MessageRelease) {
 	c.resume()
 }
 
-// republish makes a topic message the next for this consumer.
+// republish queues a released topic message for redelivery to this consumer, ahead of its backlog.
 func (c *Consumer) republish(topic message.Destination, m *message.Message, failed bool) {
 	if failed {
 		m = m.Clone()

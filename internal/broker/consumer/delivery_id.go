@@ -2,13 +2,13 @@ package consumer
 
 import "hopwire/internal/domain/message"
 
-// DeliveryIDs is implemented by package ingress, which must recognise the applications' ids that
-// consumers have copied.
+// DeliveryIDs adds delivery ids to messages. Package ingress implements it, because its duplicate
+// detection must recognise the ids that consumers copy into the messages that they send.
 type DeliveryIDs interface {
 	// HasWindows reports whether any policy has a duplicateWindow.
 	HasWindows() bool
-	// WithDeliveryID returns a copy of m with the property message.DeliveryID, or m itself if m has
-	// no application's id. subscriber tells apart those who each get their own copy of m.
+	// WithDeliveryID returns a copy of m with the property message.DeliveryID, or m itself if its
+	// producer set no application id. subscriber makes the id differ between a topic's subscribers.
 	WithDeliveryID(m *message.Message, from message.Destination,
 		subscriber string) *message.Message
 }
@@ -26,7 +26,7 @@ func (c *Consumer) withDeliveryID(m *message.Message, from message.Destination) 
 	} else if c.subscriber == "" {
 		c.subscriber = c.info.ID.String()
 	}
-	if from.IsQueue() { // any consumer of the queue may get the redelivery
+	if from.IsQueue() { // any consumer of the queue may get the redelivery, and needs the same id
 		return c.m.deliveryIDs.WithDeliveryID(m, from, "")
 	}
 	return c.m.deliveryIDs.WithDeliveryID(m, from, c.subscriber)

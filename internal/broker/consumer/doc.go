@@ -7,10 +7,10 @@
 //	backlog     the topic messages that wait for room in a consumer's window
 //	pull        the request of a consumer with prefetch 0 for one message
 //	fetch       asking other brokers for a message, before a pull is answered with none
-//	slow start  a new consumer's first time, in which bridges bring it few messages
-//	allowance   how many messages a consumer in slow start may have had by now
-//	suspect     a message whose consumer was lost or aborted, perhaps because of it
-//	probation   the delivery of a suspect alone, to see whether that happens again
+//	slow start  the time in which a new consumer may be one that closes after one message
+//	allowance   how many messages a consumer in slow start may have received by now
+//	suspect     a message whose consumer was lost or aborted, perhaps because of the message
+//	probation   the delivery of a suspect alone, to see whether its consumer fails again
 //
 // A Manager belongs to one broker and a Set to one connection. Package broker passes the
 // connection's consumer commands to its Set. Queues and topics call a Consumer through

@@ -8,12 +8,12 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// amqpSectionStart begins each section of an encoded AMQP message: a described type with a short
-// descriptor. It spares other bytes messages the search for the property.
+// amqpSectionStart begins each section of an encoded AMQP message. A body that begins otherwise
+// needs no lookup of the property JMS_AMQP_NATIVE.
 var amqpSectionStart = []byte{0x00, 0x53}
 
-// warnOfEncodedAMQP logs the first bytes message that reaches a client of another protocol as AMQP
-// has encoded it. Such a client sees only garbage, and nothing else tells the user why.
+// warnOfEncodedAMQP logs the first message that reaches a client of another protocol with raw AMQP
+// encoding as its body. Such a client sees only garbage, and nothing else tells the user why.
 func (c *Consumer) warnOfEncodedAMQP(from message.Destination, m *message.Message) {
 	protocol := c.conn.Remote.Protocol
 	if protocol == conn.AMQP || c.conn.IsBridge || !bytes.HasPrefix(m.Content, amqpSectionStart) {

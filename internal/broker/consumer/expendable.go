@@ -15,11 +15,11 @@ import (
 
 type expendables struct {
 	list    []*Consumer // oldest first
-	listens bool        // to Events.Enqueued
+	listens bool        // keepProducersGoing has been added to Events.Enqueued
 }
 
-// SetExpendable marks or unmarks the present consumers of a connection. It returns false if one of
-// them has already been given up.
+// SetExpendable sets whether a connection's present consumers are closed when their backlogs'
+// memory is needed. It returns false if one of them is already being closed.
 func (m *Manager) SetExpendable(of *conn.Conn, on bool) bool {
 	x := &m.expendables
 	if !x.listens {
@@ -38,7 +38,8 @@ func (m *Manager) SetExpendable(of *conn.Conn, on bool) bool {
 	return true
 }
 
-// keepProducersGoing makes room for a destination's next message, which may come in the same event.
+// keepProducersGoing drops the backlogs of expendable consumers while a destination's memory is
+// full. It acts at once, because the next message may come in the same event.
 func (m *Manager) keepProducersGoing(e dest.Enqueued) {
 	for _, c := range m.expendables.list {
 		if !e.Dest.MemoryFull() {
@@ -50,8 +51,8 @@ func (m *Manager) keepProducersGoing(e dest.Enqueued) {
 	}
 }
 
-// ShedExpendable gives up the oldest expendable consumers while memory is short. Call it after the
-// eviction of durable messages, which loses nothing, and before the temp store is written.
+// ShedExpendable drops the oldest consumers of SetExpendable while memory is short. Call it after
+// evicting durable messages, which loses nothing, and before writing to the temp store.
 func (m *Manager) ShedExpendable() {
 	for _, c := range m.expendables.list {
 		if !m.dests.Temp.MemoryShort() {

@@ -9,8 +9,9 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// The ways in which a consumer gives messages back. Clients also release or leave what they have
-// only prefetched, so one consumed message excuses released and leftBehind.
+// The ways in which a consumer gives messages back. Excuse is how many consumed messages make a
+// return harmless. It is 1 for released and leftBehind, since clients also return what they have
+// only prefetched.
 var (
 	released = failure.Failure{Reason: message.Returned, Excuse: 1,
 		Text: "it settles them as released, which counts as no delivery attempt",
@@ -30,7 +31,8 @@ var (
 		Fix:     "find out why the consumer fails; hopwire dead-letters shows the causes"}
 )
 
-// countReturn counts that the consumer gives back a delivery, alone or as the first of several.
+// countReturn records, for diagnostics, that the consumer gives back x, alone or as the first of
+// several deliveries.
 func (c *Consumer) countReturn(how failure.Failure, x *delivery) {
 	if c.conn.IsBridge {
 		return
@@ -43,7 +45,7 @@ func (c *Consumer) countReturn(how failure.Failure, x *delivery) {
 	how.Dest = d.Name
 	how.Successes = d.Traffic.Count(traffic.Consumed)
 	if c.acked == 0 && c.finished.Total() >= failure.Occasional {
-		how.Excuse = math.MaxInt64 // the successes are those of other consumers
+		how.Excuse = math.MaxInt64 // this consumer only fails; other consumers' successes do not count
 	}
 	c.conn.Fail(how)
 }
@@ -56,7 +58,7 @@ func (c *Consumer) countTopicReturn(how failure.Failure, topic message.Destinati
 }
 
 // countRetry is countReturn for a consumer that stays open, and may get the message again. It also
-// counts a retry of the message if that is the queue's oldest; later ones may come back untried.
+// counts a retry of the queue's oldest message. Later messages may be returned without an attempt.
 func (c *Consumer) countRetry(how failure.Failure, x *delivery) {
 	c.countReturn(how, x)
 	d := c.queueHolding(x)
@@ -65,8 +67,8 @@ func (c *Consumer) countRetry(how failure.Failure, x *delivery) {
 	}
 }
 
-// listenersException leaves out the redelivery policy, which ActiveMQ's client puts before the
-// exception in the cause of a rejection.
+// listenersException returns the application's exception from the cause of a poison ack, without
+// the redelivery policy that ActiveMQ's client puts before it.
 func listenersException(cause string) string {
 	limit, rest, _ := strings.Cut(cause, ":RedeliveryPolicy {")
 	if _, exception, found := strings.Cut(rest, "}, cause:"); found && exception != "null" {
@@ -85,7 +87,7 @@ func outcomeOf(cmd *message.MessageRelease) failure.Failure {
 // countRedelivery counts a RedeliveredAck, with which ActiveMQ's client reports that it retries.
 func (c *Consumer) countRedelivery(a *message.MessageAck) {
 	d := c.m.dests.Find(a.Destination)
-	if d == nil || c.rollsBack { // the rollback has been counted
+	if d == nil || c.rollsBack { // Rollback has already counted this retry
 		return
 	}
 	how := redeliveredLocally

@@ -15,10 +15,10 @@ import (
 // brokers are asked to forward one (Network.Fetch).
 //
 // Polling an empty queue must stay cheap, so a consumer asks all brokers only once. A broker that
-// had nothing then knows the consumer, and forwards its next message by itself. Only a neighbour
-// from which the consumer has got a message may be holding further ones back, and is asked again.
+// had no message then knows the consumer, and forwards its next message unasked. Only a neighbour
+// that has supplied a message may be holding more back, and is asked again.
 //
-// A message for a queue that is full here could not arrive, so no pull waits for one.
+// No pull waits for a fetch while its queue is full, because the message could not arrive.
 
 // Intake knows the queues that have no space. Package ingress implements it.
 type Intake interface {
@@ -32,8 +32,8 @@ func (m *Manager) SetIntake(in Intake) { m.intake = in }
 // fetchState is what a consumer knows about the messages for it on other brokers.
 type fetchState struct {
 	hasAskedAll bool
-	sources     []message.BrokerID // the neighbours whose messages it has taken since they were asked
-	running     *fetches           // nil unless an answer is outstanding
+	sources     []message.BrokerID // neighbours that have supplied a message since the last fetch
+	running     *fetches           // nil unless a fetch is unanswered
 	// isIdle means that the consumer has taken nothing since it last found no message.
 	isIdle bool
 }
@@ -56,8 +56,8 @@ func (c *Consumer) fetchLimit() time.Duration {
 	return c.m.dests.Policies().Find(first).PullWait()
 }
 
-// awaitsOtherBrokers reports whether the answer that there is no message must wait for them. If so,
-// it arranges for answerEmpty to be called again.
+// awaitsOtherBrokers reports whether the answer that there is no message must wait for a fetch. If
+// so, it arranges for answerEmpty to be called again.
 func (p *pull) awaitsOtherBrokers() bool {
 	c := p.c
 	if !p.mayFetch {
@@ -78,7 +78,7 @@ func (p *pull) awaitsOtherBrokers() bool {
 	return true
 }
 
-// startFetch asks the brokers that may have a message which they do not forward by themselves.
+// startFetch fetches from all brokers the first time, and later from those that supplied messages.
 func (c *Consumer) startFetch() {
 	if c.fetch == nil {
 		c.fetch = &fetchState{}
@@ -110,14 +110,14 @@ func (c *Consumer) startFetch() {
 		}
 		f.running = nil
 		if p := c.pull; p != nil && p.mayFetch {
-			// The answer may have come before Fetch has returned, or in one batch with a message.
+			// Answer in a later event: Fetch may not have returned yet, or a message may be in this batch.
 			c.m.rt.Soon(p.answerEmpty)
 		}
 	})
 }
 
-// queuesWithSpace returns the consumer's destination without the queues that block forwards. The
-// result is zero if all of its queues do.
+// queuesWithSpace returns the consumer's destination without the queues that are too full for a
+// peer's message. The result is zero if all of its queues are.
 func (c *Consumer) queuesWithSpace() message.Destination {
 	isFull := func(x cursor) bool { return c.m.intake.BlocksForwards(x.dest) }
 	if !slices.ContainsFunc(c.cursors, isFull) {
@@ -161,8 +161,9 @@ func (m *Manager) ForwardBlocked(d *dest.Destination) {
 	}
 }
 
-// awaitsEarlierOfGroup reports whether the consumer's next message waits for an earlier one of its
-// group, which is on its way here. That wait can last, so an idle consumer does not repeat it.
+// awaitsEarlierOfGroup reports whether the consumer's next message waits for an earlier message of
+// its message group, which is on its way here. That can take long, so a consumer that has taken
+// nothing since its last empty pull does not wait again.
 func (p *pull) awaitsEarlierOfGroup() bool {
 	if p.c.fetch.isIdle {
 		return false
@@ -176,8 +177,8 @@ func (p *pull) awaitsEarlierOfGroup() bool {
 	return false
 }
 
-// giveUpFetch answers the pull after networkPullWait. The next pulls do not wait for the same
-// answers again.
+// giveUpFetch answers the pull when a fetch has taken networkPullWait. Later pulls do not wait for
+// that fetch.
 func (p *pull) giveUpFetch() {
 	p.mayFetch = false
 	p.c.fetch.running = nil

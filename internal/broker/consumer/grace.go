@@ -7,17 +7,17 @@ import (
 )
 
 // Grace is the time before a stop in which consumers finish the messages that they have, while the
-// broker goes on serving all clients. A quick consumer notices nothing, because the stop itself
-// leaves it enough time. A slow one gets a further message only if the stop waits for another
-// client anyway, and if the message should be finished well before the deadline.
+// broker goes on serving all clients. A quick consumer gets messages as usual, because the stop
+// itself leaves it enough time. A slow consumer gets another message only if the stop waits for
+// another client anyway, and if it should finish the message well before the deadline.
 type Grace struct {
 	m        *Manager
 	deadline time.Duration // monotonic
-	quick    time.Duration // how long the work of a quick consumer takes at most
+	quick    time.Duration // a consumer is quick if it finishes its window within this time
 	// firstNew has the number of each connection's first delivery in the grace period.
 	firstNew map[*conn.Conn]uint64
-	// longestWait has the longest time for which a consumer was seen to acknowledge nothing. Only
-	// times of at least quick are recorded.
+	// longestWait has, for each consumer, the longest time in which it was seen to acknowledge
+	// nothing. Times below quick are not recorded.
 	longestWait map[*Consumer]time.Duration
 	hasOldWork  bool // a client still has work from before the grace period
 }
@@ -61,8 +61,8 @@ func (g *Grace) Review(sets []*Set, hasOldTransaction bool) (isOver bool) {
 	return now >= g.deadline || (!g.hasOldWork && !hasLongWork)
 }
 
-// hasQueueMessageBefore reports whether the consumer has yet to acknowledge a queue's message whose
-// delivery has a lower number.
+// hasQueueMessageBefore reports whether the consumer has an unacknowledged queue message that was
+// delivered before the connection's delivery with this number.
 func (c *Consumer) hasQueueMessageBefore(number uint64) bool {
 	return c.browser == nil &&
 		c.window.Any(func(x *delivery) bool { return x.Ref != nil && x.Number < number })

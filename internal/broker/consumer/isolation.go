@@ -14,16 +14,16 @@ import (
 // This file implements maxDeliveryAttempts.
 //
 // When a connection is lost or a slow consumer is aborted, each unacknowledged message that it was
-// sent has a failed delivery and becomes a suspect. To find the one that crashes or hangs the
+// sent has a failed delivery and becomes a suspect. To find the message that crashes or hangs the
 // application, a consumer gets a suspect only into an empty window, and nothing else until it has
 // settled the suspect: a probation. Only a failed probation makes a dead letter.
 //
-// A crash also ends the probations of the other consumers in the same process. So a probation that
-// overlaps another one of the same application proves nothing, and a last attempt is exclusive
-// among them.
+// A crash also ends the probations of the other consumers in the same process. So overlapping
+// probations in one application prove nothing, and a message's last attempt runs while no other
+// probation of that application does.
 //
-// An application may wait for more messages before it acknowledges. Each wait therefore ends after
-// a time, which doubles with each failure so that a slow crash is found in the end.
+// An application may wait for more messages before it acknowledges. So a probation stops
+// withholding messages after a timeout, which doubles with each failure to catch a slow crash.
 const (
 	minProgressWait = 10 * time.Second
 	maxProgressWait = minProgressWait << maxDoublings
@@ -34,28 +34,28 @@ const (
 // isolation is the state of a consumer that runs a probation, or waits to begin one.
 type isolation struct {
 	app      *application
-	suspect  *queue.Entry // of the probation; nil while the consumer waits for one
-	overlaps bool         // another probation of app was running when this one began
-	number   uint64       // application.begun after it began
-	counted  bool         // it is in app.running
-	last     bool         // an exclusive probation
-	// impatient is set when the wait is over, and the consumer takes messages as usual.
+	suspect  *queue.Entry // the message on probation; nil while the probation has not begun
+	overlaps bool         // another probation in the same application has overlapped this one
+	number   uint64       // app.begun just after this probation began
+	counted  bool         // this probation is counted in app.running
+	last     bool         // a last attempt, during which app begins no other probation
+	// impatient means that the isolation has timed out, so the consumer takes messages as usual.
 	impatient bool
-	acked     int64 // Consumer.acked at that time
+	acked     int64 // Consumer.acked when impatient was set
 	timer     loop.Timer
 }
 
 // appKey identifies the connections that may belong to one process.
 type appKey struct{ host, user string }
 
-// application has the probations of the connections with one appKey, for as long as there are any.
+// application tracks the running probations of the connections that may belong to one process.
 type application struct {
 	key       appKey
 	running   int
-	blocking  int  // those of running that are not impatient
-	exclusive bool // one of those is a last attempt
+	blocking  int  // the running probations that have not timed out
+	exclusive bool // a last attempt is running, so no other probation may begin
 	begun     uint64
-	waiting   []*Consumer // some may have stopped waiting
+	waiting   []*Consumer // consumers that wait to begin a probation; some may have given up
 }
 
 // deliveryLimit returns the maxDeliveryAttempts that applies to the consumer in a queue, or 0.
@@ -113,7 +113,8 @@ func (c *Consumer) application() *application {
 	return m.applications[key]
 }
 
-// awaitProgress makes the consumer impatient once it has acknowledged nothing for timeout.
+// awaitProgress lets the isolated consumer take messages again once it has acknowledged nothing for
+// timeout.
 func (c *Consumer) awaitProgress(timeout, since time.Duration) {
 	x, rt := c.isolation, c.m.rt
 	x.timer = rt.After(since+timeout-rt.Mono(), func() {
@@ -172,7 +173,8 @@ func (c *Consumer) endIsolation() {
 	x.stopBlocking()
 }
 
-// reviewIsolation ends the isolation if the consumer has settled what it waited for.
+// reviewIsolation ends the isolation once the consumer has settled its suspect, has acknowledged a
+// message after a timeout, or has emptied its window for a suspect.
 func (c *Consumer) reviewIsolation() {
 	var over bool
 	switch x := c.isolation; {
@@ -196,8 +198,8 @@ func (c *Consumer) soleSuspect() *queue.Entry {
 	if x == nil || x.overlaps {
 		return nil
 	}
-	// A consumer that hangs is often aborted only after its wait has ended, and then has further
-	// messages. It has not got past the suspect if it has acknowledged none of them.
+	// A consumer that hangs is often aborted only after its probation has timed out, and then holds
+	// more messages. The suspect is still the cause if the consumer has acknowledged nothing since.
 	hangs := c.slow.aborting && x.impatient && c.acked == x.acked
 	if c.window.Len() > 1 && !hangs {
 		return nil

@@ -5,7 +5,7 @@ import "time"
 // This file says how busy a consumer is, for queues with preferLocalConsumers.
 
 const (
-	// recentPeriod is the length of the two periods in which finished messages count as recent.
+	// Finished messages count as recent during the current and the previous period of this length.
 	recentPeriod = 100 * time.Millisecond
 	// startTime is how long a consumer that was idle has to show that it is fast.
 	startTime = 20 * time.Millisecond
@@ -17,7 +17,7 @@ const (
 
 // recentCount counts the messages that were finished in the present and the previous period.
 type recentCount struct {
-	period            time.Duration // the start of the present one
+	period            time.Duration // the start of the present period
 	present, previous int32
 }
 
@@ -61,8 +61,7 @@ func (c *Consumer) KeepsUp(now time.Duration) bool {
 }
 
 // IsFast reports whether the consumer has recently finished several messages, and at least half as
-// many as it holds. That is true while KeepsUp alone decides what it gets, although the recent
-// count drops at the end of each period.
+// many as it holds. Unlike KeepsUp, it stays true when the recent count drops at a period's end.
 func (c *Consumer) IsFast(now time.Duration) bool {
 	recent := c.speed.recent.total(now)
 	return recent > 2 && c.Load() <= 2*recent

@@ -48,7 +48,7 @@ type Slow struct {
 type Discarded struct {
 	dest.Target
 	Consumer *Consumer
-	Count    int // discarded for this consumer so far
+	Count    int // the messages discarded for this consumer so far
 }
 
 // Manager holds the consumers of one broker.
@@ -63,31 +63,31 @@ type Manager struct {
 	deliveryIDs   DeliveryIDs
 	rejectDurable bool
 
-	sets      map[*conn.Conn]*Set // those that have consumers
+	sets      map[*conn.Conn]*Set // only for connections that have consumers
 	opened    uint64              // the latest Consumer.number
 	wildcards nameindex.Index[*Consumer]
-	// waiting has the consumers of destinations that do not exist: those were removed, or the
-	// consumer may not create them. They are attached when the destination is created.
+	// waiting has the consumers whose destination does not exist, because it was removed or the
+	// consumer may not create it. They are attached when the destination is created.
 	waiting  map[message.Destination][]*Consumer
 	browsers []*browser
-	watchers *watchers // nil until the first; see watch.go
+	watchers *watchers // nil until the first Watcher is opened
 	reads    ReadBudget
 	queues   dest.Attachment[queueState]
 
 	expendables  expendables
-	applications map[appKey]*application // nil until the first probation; see isolation.go
+	applications map[appKey]*application // the running probations, by client process; may be nil
 
 	grace           *Grace // nil until the broker is about to stop
 	hasWarnedOfAMQP bool
 
-	view message.CachedView // see selects
+	view message.CachedView // reused for each evaluation of a selector
 }
 
 // queueState is this package's state for one queue.
 type queueState struct {
-	pulls         []*pull       // wait for the end of a dispatch pass
-	nextSlowCheck time.Duration // monotonic
-	slowCheckDue  bool          // a timer is set for it
+	pulls         []*pull       // the pulls that wait for the end of a dispatch pass
+	nextSlowCheck time.Duration // the earliest time for the next search for slow consumers
+	slowCheckDue  bool          // a timer is set for nextSlowCheck
 	habit         habit
 }
 

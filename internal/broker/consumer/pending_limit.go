@@ -19,11 +19,11 @@ type pendingLimit struct {
 	eviction policy.Eviction
 	values   dest.LastValues
 	soonest  int64 // no waiting message expires earlier; ms since the epoch
-	arrivals int   // since the last search for expired messages
+	arrivals int   // messages added since the last search for expired messages
 }
 
-// expirySearchDivisor: the backlog is searched for expired messages when this fraction of it is
-// new, because a search examines every item.
+// The backlog is searched for expired messages only when 1/expirySearchDivisor of it is new,
+// because a search examines every item.
 const expirySearchDivisor = 16
 
 func (c *Consumer) setPendingLimit(p *policy.Entry) {
@@ -75,8 +75,8 @@ func (c *Consumer) addToBacklog(it dest.BacklogItem) {
 	}
 }
 
-// unusedPrefetch returns how many messages of the backlog do not count against its limit; see
-// conn.Remote.Paced. They count once half of the memory is used, so that they block no producer.
+// unusedPrefetch returns the free prefetch of a connection with conn.Remote.Paced. That many
+// messages of the backlog are exempt from the pending limit, until half of the memory is used.
 func (c *Consumer) unusedPrefetch(topic *dest.Destination) int {
 	halfUsed := func(u *usage.Usage) bool { return u.Limit() > 0 && u.Used() >= u.Limit()/2 }
 	if !c.conn.Remote.Paced || halfUsed(topic.Usage) || halfUsed(c.m.dests.Memory) {
@@ -105,15 +105,15 @@ func (c *Consumer) removeExpired() {
 	}
 }
 
-// expire handles a message that the limit found expired. As in ActiveMQ, it is advised as expired,
-// not as discarded.
+// expire handles a message that had expired when the pending limit was enforced. As in ActiveMQ,
+// its advisory reports it as expired, not as discarded.
 func (c *Consumer) expire(it dest.BacklogItem) {
 	dests := c.m.dests
 	dests.ExpireItem(it, dest.ExpiredCause(it.Message))
 	dests.Events.Expired.Notify(dest.Target{Dest: it.Dest, Message: it.Message})
 }
 
-// discard drops a message because of the limit. As in ActiveMQ, a limit of 0 makes no dead letters.
+// discard drops a message over the pending limit. As in ActiveMQ, limit 0 makes no dead letters.
 func (c *Consumer) discard(it dest.BacklogItem) {
 	m, d := c.m, it.Dest
 	if t := m.rt.Trace; t.Follows(it.Message) {

@@ -8,13 +8,13 @@ import (
 
 // Progress says whether a consumer is working, and how fast.
 type Progress struct {
-	// PerSecond counts the messages that it has finished lately. It is 0 if it is stalled, or has
-	// finished none yet.
+	// PerSecond is the consumer's recent rate of finished messages. It is 0 if the consumer is
+	// stalled, or has finished no message yet.
 	PerSecond float64
-	// Pause is the usual time between its acknowledgements, or 0 if that is less than a second.
+	// Pause is the usual time between acknowledgements, or 0 if that is less than a second.
 	Pause time.Duration
-	// Silence is how long it has held messages without finishing one, and Stalled is set if that is
-	// much longer than Pause.
+	// Silence is how long the consumer has held messages without finishing any. Stalled is set if
+	// Silence is much longer than Pause.
 	Silence time.Duration
 	Stalled bool
 }
@@ -39,10 +39,10 @@ func (c *Consumer) HoldsUp(d *dest.Destination) bool {
 // QueueCount returns the number of queues that the consumer reads.
 func (c *Consumer) QueueCount() int { return len(c.cursors) }
 
-// milestones remembers how far a consumer had got some time ago, in numbers of deliveries.
+// milestones samples, about once a minute, the number of a consumer's latest finished delivery.
 type milestones struct {
-	older, newer uint64        // older is at least a minute old
-	at           time.Duration // of newer
+	older, newer uint64        // the last two samples; older is at least a minute old
+	at           time.Duration // when newer was sampled
 }
 
 func (m *milestones) note(now time.Duration, furthest uint64) {

@@ -20,12 +20,13 @@ type pull struct {
 	// backlog, because either may still produce one.
 	awaitsQueue *dest.Destination
 	awaitsRead  bool
-	// mayFetch means that the client has set no timeout and has got nothing yet; see fetch.go.
+	// mayFetch means that other brokers may be asked for a message: the client wants an immediate
+	// answer, as with receiveNoWait, and has received nothing yet.
 	mayFetch bool
 }
 
-// request is what a consumer's empty pulls say about it. One that polls has no open pull at most
-// instants, so a pull that finds nothing counts as a request for work until a message is taken.
+// request says whether a polling consumer wants work. Such a consumer has no open pull most of the
+// time, so a pull that finds nothing counts as a request until the consumer takes a message.
 type request uint8
 
 const (
@@ -33,7 +34,7 @@ const (
 	requested
 	// passedOver means that a message for the consumer has left for another broker before its next
 	// pull. The consumer must then pull twice to count as asking again. Otherwise two consumers that
-	// poll in turn would draw one message to and fro, and neither would ever find it.
+	// poll in turn would move one message back and forth between their brokers, and never get it.
 	passedOver
 )
 
@@ -52,7 +53,7 @@ func (c *Consumer) PassOver(m *message.Message, redelivery int32) {
 	}
 }
 
-// prefetchFor returns the prefetch that the consumer has if its client asks for a certain one.
+// prefetchFor returns the effective prefetch for the one that a client asks for, after the policy.
 func (c *Consumer) prefetchFor(asked int32) int {
 	if c.info.PrefetchIsChosen {
 		return int(asked)
@@ -103,7 +104,7 @@ func (s *Set) Pull(cmd *message.MessagePull) {
 	c.pull = p
 	c.resume()
 	switch {
-	case c.pull != p: // answered from the backlog
+	case c.pull != p: // the pull was answered from the backlog
 	case cmd.Timeout < 0:
 		p.answerEmpty()
 	case cmd.Timeout > 0:
@@ -127,7 +128,7 @@ func (p *pull) cancel() {
 // answerEmpty sends the empty dispatch that means "no message", once that is certain.
 func (p *pull) answerEmpty() {
 	c := p.c
-	if c.pull != p || c.credit != nil && c.credit.choked { // Set.Resume asks again
+	if c.pull != p || c.credit != nil && c.credit.choked { // Set.Resume retries a choked drain
 		return
 	}
 	for _, x := range c.cursors {

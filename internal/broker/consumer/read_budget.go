@@ -27,7 +27,7 @@ type ReadBudget struct {
 	woken   bool // a call of admit is due
 }
 
-// ReadWait is a reader in the line of a ReadBudget.
+// ReadWait is a reader that waits for its turn at a ReadBudget.
 type ReadWait struct{ admitted func() }
 
 // ReadBudget returns the broker's one budget.
@@ -62,7 +62,7 @@ func (r *ReadBudget) Wait(admitted func()) *ReadWait {
 	return w
 }
 
-// Cancel takes a reader out of the line, if it is still there.
+// Cancel ends a reader's wait, if it is still waiting.
 func (r *ReadBudget) Cancel(w *ReadWait) { lists.Remove(&r.waiting, w) }
 
 // Add charges bytes, or frees them if they are negative.
@@ -85,8 +85,8 @@ func (r *ReadBudget) wake() {
 	}
 }
 
-// admit lets the first reader go on. If the budget is used up, it first takes back the pages of
-// browsers whose clients want no message now, because those may never ask again.
+// admit lets the first waiting reader go on. If the budget is used up, it first frees the messages
+// read for browsers whose clients have no room now, because those clients may never ask again.
 func (r *ReadBudget) admit() {
 	r.woken = false
 	if r.reading || len(r.waiting) == 0 {

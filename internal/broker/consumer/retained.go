@@ -48,12 +48,12 @@ func (c *Consumer) queueRetained(t dest.Target) {
 	m.Destination = q.Name
 	m.OriginalDestination = t.Dest.Name
 	m.BrokerSequence = owner.rt.NextSequence()
-	m.ID = owner.rt.NewMessageID() // the queue may still have the original
+	m.ID = owner.rt.NewMessageID() // a new id, because the queue may still have the original
 	q.Put(m, nil)
 }
 
 // Topics returns the topics that the consumer is attached to. The list must not be modified.
 func (c *Consumer) Topics() []*dest.Destination { return c.topics }
 
-// Resumes reports whether the consumer's durable subscription existed before it.
+// Resumes reports whether the consumer has resumed an existing durable subscription.
 func (c *Consumer) Resumes() bool { return c.resumes }

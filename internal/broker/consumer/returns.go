@@ -9,20 +9,20 @@ import (
 type lastSeen struct {
 	// sequence is the message's broker sequence, or a special value of RemoveInfo.LastDelivered.
 	sequence int64
-	// ofAny says that a session or connection closes. It names one message for all its consumers: of
-	// the last message of each, the one with the highest sequence.
+	// ofAny means that a whole session or connection closes. sequence is then the highest among the
+	// last messages of all its consumers, and may be another consumer's.
 	ofAny bool
 }
 
 // settled is a delivery that has left a consumer's window.
 type settled struct {
-	number   uint64 // on its connection
+	number   uint64 // the delivery's number on its connection
 	sequence int64  // the broker sequence of its message
 }
 
-// seenUpTo returns two numbers of deliveries on the connection. Those up to seen count as delivery
-// attempts. The application may also have seen those up to possibly, which only get the redelivered
-// flag.
+// seenUpTo returns two delivery numbers of the connection. The deliveries up to seen count as
+// delivery attempts. The application may also have seen the deliveries up to possibly, which only
+// get the redelivered flag.
 func (c *Consumer) seenUpTo(last lastSeen) (seen, possibly uint64) {
 	switch {
 	case last.sequence == message.LastDeliveredUnknown:
@@ -32,8 +32,8 @@ func (c *Consumer) seenUpTo(last lastSeen) (seen, possibly uint64) {
 	case last.sequence < 0:
 		return 0, 0
 	}
-	// Messages arrive in order, so one that is acknowledged has been preceded by the earlier ones.
-	// Only a client that sorts its prefetch by priority may not have seen them.
+	// Messages arrive in order, so the application has seen those before an acknowledged message,
+	// unless its client sorts the prefetch by priority.
 	possibly = c.furthest.number
 	var lastOlder uint64
 	c.window.Each(func(x *delivery) {
@@ -43,12 +43,12 @@ func (c *Consumer) seenUpTo(last lastSeen) (seen, possibly uint64) {
 		case sequence > last.sequence:
 		case seen == 0:
 			seen = x.Number
-		default: // a copy of the named message from another destination
+		default: // a copy of the last seen message, from another destination
 			possibly = max(possibly, x.Number)
 		}
 	})
 	isOwn := seen > 0 || c.furthest.sequence == last.sequence
-	if last.ofAny && !isOwn { // this consumer's last message is then an older one
+	if last.ofAny && !isOwn { // another consumer saw that message, so this one's last is older
 		possibly = max(possibly, lastOlder)
 	}
 	return seen, possibly
@@ -71,7 +71,7 @@ func (c *Consumer) returnAll(last lastSeen) {
 			x.Ref.HandTo(tx)
 			return
 		}
-		// ActiveMQ sets no redelivered flag on a queue's message that the application only may have seen.
+		// ActiveMQ sets no redelivered flag on a queue message unless the application has surely seen it.
 		asActiveMQ := d.Policy.ForgetsDeliveries && d.Durable == nil
 		switch {
 		case x.Number <= seen:

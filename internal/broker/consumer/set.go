@@ -21,9 +21,9 @@ type Set struct {
 	txs       Transactions
 	byID      map[message.ConsumerID]*Consumer
 	order     []*Consumer
-	lastAcked *Consumer // saves a map lookup per acknowledgement; may be closed
+	lastAcked *Consumer // saves a map lookup per acknowledgement; the consumer may be closed
 
-	watches map[message.ConsumerID]*clientWatch // nil until the first
+	watches map[message.ConsumerID]*clientWatch // nil until the client opens a Watcher
 }
 
 // NewSet creates the empty set of a new connection.
@@ -31,9 +31,10 @@ func (m *Manager) NewSet(c *conn.Conn, txs Transactions) *Set {
 	return &Set{m: m, conn: c, txs: txs, byID: map[message.ConsumerID]*Consumer{}}
 }
 
-// Open executes a ConsumerInfo. The response precedes the first dispatch, except that a durable
-// subscriber is answered when its subscription is stored, a temp watch (isTempWatch) after its
-// advisories, and some consumers when other brokers know them (awaitsNetwork).
+// Open executes a ConsumerInfo. The response precedes the first dispatch, with three exceptions. A
+// durable subscriber is answered when its subscription is stored. A client's list of temporary
+// destinations (isTempWatch) is answered after its advisories. With roamingClients, some consumers
+// are answered when the other brokers know them (awaitsNetwork).
 func (s *Set) Open(info *message.ConsumerInfo) { s.open(info, s.conn.ClientID) }
 
 // OpenShared is Open for a consumer of a shared subscription.
@@ -42,7 +43,7 @@ func (s *Set) OpenShared(info *message.ConsumerInfo) { s.open(info, message.Shar
 // open opens a consumer. owner is the client id of its durable subscription, if it has one.
 func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	if info.SubscriptionName != "" {
-		info.ClientID = owner // bridges identify the subscription by it; some clients omit it
+		info.ClientID = owner // some clients omit the client id, which bridges need
 	}
 	if s.byID[info.ID] != nil {
 		s.conn.Answer(info, nil)
@@ -60,7 +61,7 @@ func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	s.byID[info.ID] = c
 	s.order = append(s.order, c)
 	s.m.sets[s.conn] = s
-	c.announcePull(info.PrefetchSize) // before the response, after which the client may receive
+	c.announcePull(info.PrefetchSize) // before the response, which lets the client call receive
 	switch c.tempWatch = c.isTempWatch(); {
 	case c.awaitsNetwork():
 		c.start()
@@ -179,8 +180,8 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 	return sub.CheckFree()
 }
 
-// checkDurableName keeps a client from creating a subscription that would be in the way of a
-// bridge's. Only an operator of the topic may create the one that the bridge itself would.
+// checkDurableName keeps a client from creating a subscription under a name reserved for bridges.
+// Only an admin of the topic may do so, and only the subscription that a bridge would create.
 func (s *Set) checkDurableName(info *message.ConsumerInfo) error {
 	r, topic := s.conn.Permissions, info.Destination
 	key := network.DurableKey{ClientID: info.ClientID, Name: info.SubscriptionName}
@@ -247,7 +248,7 @@ func (s *Set) CloseSession(id message.SessionID, lastDelivered int64) {
 			c.close(lastSeen{sequence: lastDelivered, ofAny: true})
 		}
 	}
-	for watch := range s.watches { // in any order, because closing one has no visible effect
+	for watch := range s.watches { // in any order, because closing a watcher has no visible effect
 		if watch.SessionID() == id {
 			s.closeWatch(watch)
 		}

@@ -13,9 +13,9 @@ import (
 // slowState tracks whether a consumer is slow: its prefetch is full while more messages wait.
 type slowState struct {
 	active   bool
-	since    time.Duration // monotonic
-	count    int           // for maxSlowCount
-	lastAck  time.Duration // or the first delivery after the window was empty; monotonic
+	since    time.Duration // when the consumer became slow; monotonic
+	count    int           // how often the consumer was found slow, for maxSlowCount
+	lastAck  time.Duration // the last acknowledgement, or the first delivery into an empty window
 	aborting bool          // the broker has closed the consumer, or has asked the client to
 }
 
@@ -133,7 +133,7 @@ func (c *Consumer) CheckSlow(p *policy.Entry) (d *dest.Destination, why string) 
 			s.count = 0
 			return d, ""
 		}
-		if s.count == 0 && !s.active { // otherwise it has been reported
+		if s.count == 0 && !s.active { // otherwise the consumer is already reported as slow
 			c.m.Events.Slow.Notify(Slow{c, d})
 		}
 		if s.count++; strategy.Over(silent-strategy.MaxTimeSinceLastAck, s.count) {

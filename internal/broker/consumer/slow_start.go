@@ -7,69 +7,71 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Spring opens a consumer for each message, with the same large prefetch as one that stays for
-// days. If that prefetch counted, each would draw the backlog from another broker and leave it
-// behind. A new consumer of a queue is therefore in slow start: bridges bring it one message, and
-// one more for each step of time that it stays. The slow start ends when it finishes a second
-// message, or stays longer than a consumer for one message would.
+// Spring opens a consumer for each message, with the same large prefetch as a consumer that stays
+// for days. If that prefetch counted, each such consumer would pull the backlog from another broker
+// and leave it behind. A new consumer of a queue is therefore in slow start: bridges bring it one
+// message, and one more for each step of time that it stays. The slow start ends when the consumer
+// finishes a second message, or stays longer than a one-message consumer would.
 //
 // All this decides only where a message waits, and only for a short time. A consumer that needs
 // several messages before it acknowledges any gets them by staying.
 
 const (
-	// A step is twice the time that the queue's consumers keep their one message, within these limits.
+	// The allowance grows by one message per step. A step is twice the time for which the queue's
+	// one-message consumers hold their message, within these limits.
 	minStep = 100 * time.Millisecond
 	maxStep = 500 * time.Millisecond
-	// A consumer that is not known to take one message gets quickSteps more, one for each quickStep.
-	// Those let a steady consumer end its slow start soon. Until a queue has seen a consumer decline a
-	// message, all steps after the first message are quick: a transacted job acknowledges nothing
-	// before its end, and takes a longer pause for the end of the queue.
+	// Unless a queue's consumers are known to take one message each, the allowance also grows by one
+	// per quickStep, quickSteps times, so that a long-lived consumer ends its slow start soon. Until a
+	// consumer of the queue has closed after one message although more were available, it grows that
+	// fast throughout: a transacted batch job acknowledges nothing before its end, and would mistake a
+	// longer pause for the end of the queue.
 	quickStep  = 25 * time.Millisecond
 	quickSteps = 2
 	// A slow start lasts from the first message for minLength, plus twice habit.kept, which is at most
-	// maxKept. If the queue's last consumers were steady, it ends after idleLength without a message.
+	// maxKept. After long-lived consumers, it also ends after idleLength without any message.
 	minLength  = time.Second
 	idleLength = 500 * time.Millisecond
 	maxKept    = 10 * time.Second
-	// trustedStarts is how many consumers in a row may be limited to one message before the next is
-	// offered more again. An application that gives up waiting for a second message would otherwise
-	// never show its need.
+	// trustedStarts is how many consumers in a row are assumed to want only one message, before the
+	// next is offered more again. An application that gives up waiting for a second message could
+	// otherwise never show that it wants more.
 	trustedStarts = 16
-	// Gap is how long a queue expects a successor to a consumer that has closed in slow start.
+	// Gap is how long a queue expects a new consumer to replace one that has closed in slow start.
 	Gap = time.Second
 )
 
 // habit is what a queue has learned from the consumers that have closed.
 type habit struct {
-	brief   bool          // the last one that finished any message finished only one
-	idle    bool          // the last one finished none
-	kept    time.Duration // for how long one kept its only message, although it could have had more
-	trusted int           // see trustedStarts; 0 if none has been seen to do that
+	brief   bool          // the last consumer that finished any message finished only one
+	idle    bool          // the last consumer finished no message
+	kept    time.Duration // how long a consumer held its only message while more were available
+	trusted int           // how many more consumers are assumed to want only one message
 	bridged bool          // the queue has had a bridge, whose consumers may want the backlog
 
 	closedAt  time.Duration
-	expected  *Consumer // the last one, during the Gap
+	expected  *Consumer // the consumer that closed last, while a replacement is expected
 	gapEndsAt time.Duration
 }
 
 // slowStart is the state of a consumer's slow start.
 type slowStart struct {
 	step, length time.Duration
-	quick        int64 // quickSteps or 0
-	isSuspected  bool  // an earlier consumer has declined a message, and no steady one has followed
-	// atFirst is the allowance at the first message, from which the steps are quick. It is 0 before
-	// that message, and with isSuspected.
+	quick        int64 // how many messages are allowed early: quickSteps or 0
+	isSuspected  bool  // earlier consumers closed after one message although more were available
+	// atFirst is the allowance at the first message, from which it grows by one per quickStep. It is 0
+	// before that message, and if isSuspected is set.
 	atFirst int64
-	// began is the time of the consumer's first message. If the queue's last consumers were steady, it
-	// is the time of opening instead, so that waiting counts too.
+	// began is the time of the consumer's first message. If the queue's last consumers were
+	// long-lived, it is the time of opening instead, so that the wait for a message counts too.
 	began       time.Duration
 	awaitsFirst bool
 	firstAt     time.Duration
 	finished    int
 	// found counts the messages beyond the allowance that the consumer has found on its own broker.
 	found int64
-	// limits means that the consumer's own queue also keeps to the allowance, so that the backlog is
-	// not hidden in its prefetch.
+	// limits means that the allowance also limits the local queue's deliveries, so that messages which
+	// other brokers could use do not sit in this consumer's prefetch.
 	limits bool
 }
 
@@ -117,8 +119,8 @@ func (t *slowStart) usualAllowance(now time.Duration) int64 {
 	return 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
 }
 
-// extraForJob returns the part of the allowance that only keeps a job, which reads until nothing
-// comes, from ending at a pause.
+// extraForJob returns the part of the allowance that is granted in case the consumer is a batch
+// job. Such a job reads until no message comes, and would end early at a pause.
 func (t *slowStart) extraForJob(now time.Duration) int64 {
 	if t.atFirst == 0 {
 		return 0
@@ -126,14 +128,14 @@ func (t *slowStart) extraForJob(now time.Duration) int64 {
 	return max(0, t.atFirst+int64((now-t.firstAt)/quickStep)-t.usualAllowance(now))
 }
 
-// room returns how many more messages bridges may bring a consumer that has had dispatched.
-// Messages that it has found on this broker use up no later step, or a job that reads until nothing
-// comes would end beside a backlog.
+// room returns how many more messages bridges may bring a consumer that has received dispatched
+// messages. Those that it has found locally beyond its allowance do not count, or a batch job that
+// reads until no message comes would end while another broker has a backlog.
 func (t *slowStart) room(now time.Duration, dispatched int64) int64 {
 	return max(0, t.allowance(now)+t.found-dispatched)
 }
 
-// InSlowStart reports whether the consumer may be one that lives for a single message.
+// InSlowStart reports whether the consumer may still be one that closes after a single message.
 func (c *Consumer) InSlowStart() bool { return c.slowStart.isOn(c.m.rt.Mono()) }
 
 // awaitsAllowance reports whether the consumer's queues must give it nothing now. A pull is exempt,
@@ -181,7 +183,7 @@ func (c *Consumer) wakeQueues() {
 	}
 }
 
-// teach updates the habit of one of a closing consumer's queues.
+// teach records in a queue's habit how the closing consumer has behaved.
 func (c *Consumer) teach(d *dest.Destination) {
 	h, t, now := &c.m.queues.Get(d).habit, &c.slowStart, c.m.rt.Mono()
 	h.closedAt = now
@@ -212,7 +214,7 @@ func (c *Consumer) teach(d *dest.Destination) {
 	}
 }
 
-// watchGap stops expecting a successor after Gap, unless a further consumer has closed meanwhile.
+// watchGap clears h.expected after Gap, which restarts whenever another consumer closes.
 func (m *Manager) watchGap(d *dest.Destination, h *habit) {
 	m.rt.After(h.gapEndsAt-m.rt.Mono(), func() {
 		if m.rt.Mono() < h.gapEndsAt {
@@ -226,7 +228,8 @@ func (m *Manager) watchGap(d *dest.Destination, h *habit) {
 	})
 }
 
-// Expected returns the closed consumer whose successor a queue expects, or nil.
+// Expected returns a consumer that has just closed, if the queue expects a similar consumer to
+// replace it. Otherwise it returns nil.
 func (m *Manager) Expected(d *dest.Destination) *Consumer {
 	if q := m.queues.Peek(d); q != nil {
 		return q.habit.expected
@@ -234,7 +237,7 @@ func (m *Manager) Expected(d *dest.Destination) *Consumer {
 	return nil
 }
 
-// Expects reports whether a queue expects a consumer that will select a message.
+// Expects reports whether a queue expects a replacement for a closed consumer that selects msg.
 func (m *Manager) Expects(d *dest.Destination, msg *message.Message, redelivery int32) bool {
 	c := m.Expected(d)
 	return c != nil && c.Decide(msg, redelivery).Outcome == message.Deliver
@@ -246,7 +249,7 @@ func (m *Manager) ClosedWithin(d *dest.Destination, within time.Duration) bool {
 	return q != nil && q.habit.closedAt > 0 && m.rt.Mono()-q.habit.closedAt < within
 }
 
-// TakesOneAtATime reports whether a queue's consumers have been seen to live for one message.
+// TakesOneAtATime reports whether a queue's consumers have been seen to close after one message.
 func (m *Manager) TakesOneAtATime(d *dest.Destination) bool {
 	q := m.queues.Peek(d)
 	return q != nil && q.habit.trusted > 0

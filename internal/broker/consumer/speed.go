@@ -9,25 +9,25 @@ import (
 const (
 	// idleGap is how long a consumer must be without work to count as having been idle.
 	idleGap = 2 * time.Millisecond
-	// Older measurements lose half their weight whenever they exceed both of these.
+	// speed.busy and speed.finished are halved whenever they exceed these, so old measurements fade.
 	speedMemory  = time.Second
 	speedSamples = 4
 	// capacityScan is how many pending messages Capacity examines.
 	capacityScan = 64
 )
 
-// speed measures how fast a consumer finishes queue messages while it has some. Bridges need that
+// speed measures how fast a consumer finishes queue messages while it has work. Bridges need that
 // figure, and not the throughput, which would only reflect what they have sent.
 type speed struct {
 	working bool
 	// measuring is false for the first message after an idle period. An application that waits in
 	// receive() acknowledges that message at once, before it does the work.
 	measuring bool
-	since     time.Duration // of the last change or acknowledgement
+	since     time.Duration // when the work began, or was last measured
 	busy      time.Duration
-	finished  int64 // during busy
+	finished  int64 // the messages finished in the time busy
 
-	idleUntil time.Duration // the end of its last idle period
+	idleUntil time.Duration // when the consumer's last idle period ended
 	recent    recentCount
 }
 
@@ -83,8 +83,8 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	k.Room = k.Free + 1
 	if k.SlowStart {
 		k.Excess = int(max(0, c.dispatched-c.slowStart.allowance(now)))
-		// A new consumer gets a second spare message, to make up for the one that a new bridge has not
-		// sent.
+		// A new consumer gets a second spare message, because a bridge gives no spare credit to consumers
+		// in slow start.
 		allowed := c.slowStart.room(now, c.dispatched)
 		k.Room = min(k.Room+1, int(allowed))
 		k.ForJob = max(0, k.Room-int(max(0, allowed-c.slowStart.extraForJob(now))))
@@ -94,7 +94,9 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	if i := c.cursorIndex(d); i >= 0 {
 		found, pagedOut := c.cursors[i].HasPending(capacityScan)
 		k.Dry = !found && !pagedOut
-		if k.SlowStart && c.cursors[i].AwaitsAnswer() { // that message may be its only one
+		// The next message waits only for answers from other brokers, and may be the only message that
+		// this consumer takes.
+		if k.SlowStart && c.cursors[i].AwaitsAnswer() {
 			k.Room = 0
 			k.Free = 0
 		}

@@ -89,7 +89,7 @@ func (c *Consumer) hasTopicCapacity() bool {
 }
 
 // TopicInFlight returns the number of unacknowledged messages that count for a topic. The consumer
-// has one count for all its topics and reports it for the first.
+// has one count for all its topics, and reports it only for its first topic.
 func (c *Consumer) TopicInFlight(topic *dest.Destination) int {
 	if c.durable != nil || c.topics[0] != topic {
 		return 0
@@ -143,7 +143,7 @@ func (c *Consumer) backlogLoaded() {
 }
 
 // shedAdvisories handles a backlog with too many advisories. A client loses the older half. A
-// bridge would then have a wrong picture of demand, so it is disconnected and starts afresh.
+// bridge would then miss remote consumers, so it is disconnected instead and starts afresh.
 func (c *Consumer) shedAdvisories() {
 	rt := c.m.rt
 	if c.conn.IsBridge {
@@ -178,7 +178,7 @@ func (c *Consumer) ackTopic(a *message.MessageAck) {
 	if d := c.m.dests.Find(a.Destination); d != nil {
 		d.CountDequeued(n)
 		switch a.Type {
-		case message.PoisonAck: // counted below
+		case message.PoisonAck: // dropPoisoned counts these below
 		case message.ExpiredAck:
 			d.Counts.Expired += n
 			c.m.rt.Counts.Expired += n
@@ -208,7 +208,7 @@ func (c *Consumer) countTopicAck(a *message.MessageAck) int64 {
 		c.topicInFlight -= n
 		return 0
 	}
-	delivered := min(n, c.topicDelivered) // these have already freed their capacity
+	delivered := min(n, c.topicDelivered) // their DeliveredAck has already freed their capacity
 	c.topicDelivered -= delivered
 	c.topicInFlight -= n - delivered
 	c.acked += int64(n)
@@ -216,9 +216,9 @@ func (c *Consumer) countTopicAck(a *message.MessageAck) int64 {
 }
 
 // isTempWatch reports whether this is the consumer through which an ActiveMQ client learns which
-// temporary destinations exist. The client refuses to send to any other, so its list must be
-// complete before the application can send. This consumer therefore has no prefetch limit and is
-// answered after the advisories of the existing destinations.
+// temporary destinations exist. The client refuses to send to one that it does not know, so its
+// list must be complete before the application can send. This consumer therefore has no prefetch
+// limit, and is answered after the advisories of the existing destinations.
 func (c *Consumer) isTempWatch() bool {
 	return c.info.ID.Session == conn.DefaultSession && !c.conn.IsBridge && c.info.PrefetchSize > 0 &&
 		c.info.Destination == message.Destination{Kind: message.Topic,

@@ -20,14 +20,14 @@ import (
 const WatchWindowBytes = 8 << 20
 
 const (
-	// The windows of all watchers share a budget of memoryUsage / watchDivisor, and at least
-	// minWatchBudget. One message may exceed it.
+	// The unread messages of all watchers share a budget of memoryUsage / watchDivisor, and at least
+	// minWatchBudget. One message may exceed the budget.
 	watchDivisor   = 8
 	minWatchBudget = 2 * WatchWindowBytes
-	// The last quarter of the budget is for windows up to smallWindowBytes, so that readers that keep
-	// up still see small messages beside readers that have stalled.
+	// The last quarter of the budget is reserved for watchers with at most smallWindowBytes unread, so
+	// that readers that keep up still see small messages while other readers have stalled.
 	smallWindowBytes = 64 << 10
-	// gapDelay is how long a watcher with an empty window counts skipped messages for one report.
+	// gapDelay is how long a watcher without unread messages collects skipped messages for one report.
 	gapDelay = time.Second
 )
 
@@ -35,7 +35,7 @@ const (
 type Viewer interface {
 	// MaySee reports whether the reader may know of a message that the watcher selects.
 	MaySee(t dest.Target) bool
-	// Show passes on a message, which must not be modified. It occupies the window until Watcher.Done.
+	// Show passes on a message, which must not be modified. It counts as unread until Watcher.Done.
 	Show(t dest.Target)
 	// Skipped says that n messages are missing between the last one shown and the next.
 	Skipped(n int64)
@@ -50,11 +50,11 @@ type WatchInfo struct {
 }
 
 // Watcher shows the messages that reach some queues and topics of this broker, for hopwire tail and
-// the console. It sees a message when consumers could, so that of a transaction at the commit.
+// the console. It sees a message when consumers could, so a transacted message at the commit.
 //
 // A watcher is not a subscriber. No destination, advisory or bridge knows of it, and memoryUsage
-// does not count its messages, so it cannot change what becomes of any. For the same reason it
-// attracts nothing from other brokers.
+// does not count its messages, so it cannot affect any message. For the same reason, other brokers
+// forward nothing for it.
 type Watcher struct {
 	WatchInfo
 	all      *watchers
@@ -63,18 +63,18 @@ type Watcher struct {
 	selector *selector.Selector
 	viewer   Viewer
 
-	sizes   lists.FIFO[int64] // of the messages in the window
-	bytes   int64             // their sum
-	skipped int64             // and not yet reported
+	sizes   lists.FIFO[int64] // of the messages that the reader has not finished
+	bytes   int64             // the sum of sizes
+	skipped int64             // messages that were skipped and not yet reported
 	shown   int64
-	gapDue  bool // a timer will report them
+	gapDue  bool // a timer will report the skipped messages
 }
 
 type watchers struct {
 	m      *Manager
-	bytes  int64 // of all windows
+	bytes  int64 // the size of all watchers' unread messages
 	index  nameindex.Index[*Watcher]
-	open   []*Watcher // by number
+	open   []*Watcher // in the order of their numbers
 	opened uint64     // the latest Watcher.number
 }
 
@@ -94,7 +94,7 @@ func (m *Manager) Watch(info WatchInfo, sel *selector.Selector, v Viewer) (*Watc
 			return nil, errForeignTemp(member)
 		}
 	}
-	if m.watchers == nil { // until now, messages have not paid for a listener
+	if m.watchers == nil { // listen only from the first watcher on, so that sends cost nothing before
 		m.watchers = &watchers{m: m}
 		m.dests.Events.Enqueued.Add(m.watchers.enqueued)
 	}
@@ -152,7 +152,7 @@ func (m *Manager) WatchBytes() int64 {
 	return m.watchers.bytes
 }
 
-// allows reports whether the budget lets a window grow to some size.
+// allows reports whether the watchers' shared budget lets one watcher have windowBytes unread.
 func (all *watchers) allows(windowBytes int64) bool {
 	budget := max(all.m.dests.Memory.Limit()/watchDivisor, minWatchBudget)
 	if windowBytes > smallWindowBytes {
@@ -174,7 +174,7 @@ func (w *Watcher) selects(t dest.Target) bool {
 
 func (w *Watcher) offer(t dest.Target) {
 	size := t.Message.Size()
-	// Waiting for half of the window gives a slow reader runs of messages, not a gap after each.
+	// Skip until the window is half empty, so that a slow reader sees runs of consecutive messages.
 	inGap := w.skipped > 0 && w.bytes > WatchWindowBytes/2
 	if inGap || w.bytes >= WatchWindowBytes || !w.all.allows(w.bytes+size) {
 		w.skip()
@@ -201,7 +201,7 @@ func (w *Watcher) skip() {
 	})
 }
 
-// reportGap ends a gap, unless the reader is still far behind.
+// reportGap tells the reader how many messages were skipped, unless it is still far behind.
 func (w *Watcher) reportGap() {
 	if w.skipped > 0 && w.bytes <= WatchWindowBytes/2 {
 		w.viewer.Skipped(w.skipped)

@@ -26,7 +26,7 @@ type clientWatch struct {
 	watcher    *Watcher
 	conn       *conn.Conn
 	id         message.ConsumerID
-	deliveries lists.FIFO[uint64] // the connection's numbers of the messages in the window
+	deliveries lists.FIFO[uint64] // the delivery numbers of the unacknowledged messages
 }
 
 func (s *Set) watch(info *message.ConsumerInfo) error {
@@ -59,8 +59,8 @@ func (s *Set) closeWatch(id message.ConsumerID) {
 	}
 }
 
-// MaySee implements Viewer. It hides what a consumer on the same connection could not get, but
-// counts no denial, which explain would report as a fault.
+// MaySee implements Viewer. It hides what a consumer on the same connection could not get. It
+// counts no denial, because hopwire explain would report that as a fault.
 func (w *clientWatch) MaySee(t dest.Target) bool {
 	name := t.Dest.Name
 	forOneConsumer := t.Message.Extras().TargetConsumer != message.ConsumerID{}
@@ -85,8 +85,8 @@ func (w *clientWatch) Skipped(n int64) {
 	}
 }
 
-// acknowledge frees the window. Messages that have not been written stay in it, or a client that
-// acknowledges without reading could fill the broker's memory.
+// acknowledge frees the watcher's window. Messages that are not yet written to the socket stay in
+// the window, or a client that acknowledges without reading could fill the broker's memory.
 func (w *clientWatch) acknowledge(a *message.MessageAck) {
 	written := w.conn.Out.Written()
 	n := 0
@@ -94,7 +94,7 @@ func (w *clientWatch) acknowledge(a *message.MessageAck) {
 		w.deliveries.Pop()
 		n++
 	}
-	if a.Type == message.PoisonAck { // from the front, which could not encode the message
+	if a.Type == message.PoisonAck { // the protocol front end could not encode the message
 		w.Skipped(int64(n))
 	}
 	w.watcher.Done(n)
