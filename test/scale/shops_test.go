@@ -161,7 +161,7 @@ func (m *meter) measureRestarts() {
 	m.phase("kill-9", func() string { return restart(m.hub.Kill9) })
 	stop()
 	if n := checkArchive() + m.checkExactlyOnce(); !m.t.Failed() {
-		fmt.Printf("%d deliveries, none lost and none doubled\n", n)
+		fmt.Printf("%d deliveries, none lost and none duplicated\n", n)
 	}
 	shops := usageOf(m.t, os.Getpid())
 	fmt.Printf("the shops' process: CPU %.0f s, RSS %d MB, %d files\n", shops.cpu.Seconds(),

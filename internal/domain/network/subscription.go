@@ -45,8 +45,8 @@ type Subscription struct {
 	// Renewed means that the subscription replaces one for the same consumers, which have therefore
 	// already had their subscription recovery.
 	Renewed bool
-	// Unrestricted means that the subscription is a route, and that its connector follows exactly the
-	// peer's demand. Any other connector that does so has the same route to this peer.
+	// Unrestricted means that the subscription is a route, and that its connector serves all of the
+	// peer's consumers and no others. All such connectors to one peer therefore have the same route.
 	Unrestricted bool
 	// InDoubtTimeout, if not 0, is stored by the broker for its next start. It is set when no
 	// configured connector would supply the value.

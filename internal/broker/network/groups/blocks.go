@@ -362,7 +362,8 @@ func (o *order) endReading(r *reading) {
 	if b := o.blockAt(span.From); b != nil {
 		b.isPassed = false
 	} else if slices.ContainsFunc(r.found, o.places.Has) {
-		// The index has grown. The other brokers ask again if their subscribers are still idle.
+		// The index has gained messages, which may satisfy the requests of other brokers. A broker
+		// whose subscribers are still idle repeats its request for a message.
 		o.requests = nil
 	}
 	o.dest.Queue.RetryDeferred()

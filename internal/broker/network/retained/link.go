@@ -60,7 +60,7 @@ type link struct {
 	scans   []*scan
 
 	// inStep means that the brokers have compared their entries. That comparison has no last frame, so
-	// it counts as finished after a sweep period without a versionFrame.
+	// it counts as finished once no versionFrame has arrived for a whole sweepPeriod.
 	inStep bool
 	quiet  bool // no versionFrame has arrived since the last sweep
 }

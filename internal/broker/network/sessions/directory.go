@@ -49,7 +49,7 @@ type directory struct {
 	// These fields let neighbours detect that this broker's store was restored from a backup.
 	run       uint64              // random; identifies this run of the broker
 	stored    roaming.ConnectTime // the highest connect time in the store at the start
-	erased    roaming.ConnectTime // the highest connect time, in a record that outlasts sessions
+	erased    roaming.ConnectTime // the highest connect time that noteErased has stored
 	synced    roaming.ConnectTime // in MQTT: the highest connect time known to be on disk
 	isSyncing bool
 	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.

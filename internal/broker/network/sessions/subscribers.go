@@ -214,7 +214,8 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 		cl.Login = t.loginFor(cl.wanted)
 	case s != nil:
 		cl.Login = s.header.Login
-	case t.network.Scope() != roaming.Clients: // the login, a hash of topic and selector, is unknown
+	case t.network.Scope() != roaming.Clients:
+		// In this scope a claim needs a hash of the topic and the selector, and both are unknown here.
 		return false
 	}
 	if s != nil && s.isStillClaimed(cl) {
