@@ -84,7 +84,8 @@ var statusKeys = map[string]map[string]string{
 		"certificates": "Those of the key stores, the revocation lists, and trusted ones" +
 			" that expire.",
 		"connectorErrors": "A line for each transport connector whose port could not be opened.",
-		"loginErrors":     "One line per login module that lets nobody in, or unread LDAP permissions.",
+		"loginErrors": "A line for each login module that lets nobody in, and one if the LDAP" +
+			" permissions cannot be read.",
 		"warnings": "A line for each of those that is 'expiring', and for each file that could not be" +
 			" reloaded.",
 		"deployment": "What 'hopwire deploy' has last installed on the broker's host.",

@@ -135,7 +135,7 @@ func SchemeNamed(name string) *Scheme {
 // socketOptions are options of one connection: with the prefix "transport." on a listener, without
 // on the URI of a peer.
 var socketOptions = []Attribute{
-	attr("soTimeout", Millis, "0", Supported, "closes a connection that is unresponsive this long").
+	attr("soTimeout", Millis, "0", Supported, "closes a connection that sends nothing for this long").
 		intFrom(0),
 	attr("soWriteTimeout", Millis, "0", Supported,
 		"closes a connection that accepts no data for this long. 0 means five minutes").intFrom(0),
@@ -190,7 +190,7 @@ var (
 	amqpProducerCredit = attr("producerCredit", Int, "1000", Supported,
 		"AMQP: how many messages of a link may be unconfirmed")
 	amqpIdleTimeout = attr("idleTimeout", Int, "30000", Supported,
-		"AMQP: closes a connection that is unresponsive for this many milliseconds; 0 is never")
+		"AMQP: closes a connection that sends nothing for this many milliseconds; 0 is never")
 )
 
 var connectAttemptTimeout = attr("connectAttemptTimeout", Millis, "30000", Supported,
@@ -295,7 +295,8 @@ var wireFormatOptions = []Attribute{
 	missing("sizePrefixDisabled", Bool, "false",
 		harmless("frames always carry their size, which every client accepts")),
 	attr("maxInactivityDuration", Millis, "30000", Supported,
-		"closes a connection that is unresponsive this long. 0 or less is never").intFrom(math.MinInt32),
+		"closes a connection that sends nothing for this long. 0 or less means never").
+		intFrom(math.MinInt32),
 	attr("maxInactivityDurationInitalDelay", Millis, "10000", Supported,
 		"the delay before the first check for inactivity").intFrom(0),
 	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
@@ -335,7 +336,8 @@ var uriOptions = []*Element{
 			attr("proxyProtocolFrom", Text, "", Supported, "the addresses and ranges of load balancers, "+
 				"separated by commas. Their connections must begin with a header of the PROXY protocol"),
 			attr("backlog", Int, "5000", NoEffect, ""),
-			attr("soTimeout", Millis, "0", Supported, "closes a connection that is unresponsive this long").
+			attr("soTimeout", Millis, "0", Supported,
+				"closes a connection that sends nothing for this long").
 				intFrom(0),
 			attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
 				"system's default. ActiveMQ's default is 65536").intFrom(0),
