@@ -240,6 +240,13 @@ func leadsToOwner(s *network.Subscription, temp message.Destination) bool {
 
 func (t *Table) followLeavingOwner(d *dest.Destination) {
 	d.Temp.OwnerHasLeft = true
+	if d.Queue != nil { // Replies that have used up their TTL may now follow the owner.
+		for _, c := range d.Queue.Cursors() {
+			if c.Network {
+				c.Rescan()
+			}
+		}
+	}
 	if d.Temp.Peer == "" {
 		t.followConsumer(d, "")
 	}
