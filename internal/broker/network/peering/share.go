@@ -125,9 +125,14 @@ func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
 }
 
 // shortestPathTakes reports whether a message may leave on the path that the idle reports are for.
+// A path that leaves the message to another one does not take it.
 func (s *creditPool) shortestPathTakes(k *candidate) bool {
 	return slices.ContainsFunc(s.subs, func(x poolMember) bool {
-		return x.sub.Peer == s.via.Peer && !dest.IsFinalRefusal(x.sub.Filter.Decide(k))
+		if x.sub.Peer != s.via.Peer {
+			return false
+		}
+		v := x.sub.Filter.Decide(k)
+		return !dest.IsFinalRefusal(v) && v.Reason != message.OtherRoute
 	})
 }
 
