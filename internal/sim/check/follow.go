@@ -93,13 +93,46 @@ const quietTime = 20 * time.Second
 func (m *Monitor) RequireSilence() {
 	m.settling = true
 	for began := m.w.Now(); m.w.Now()-began < 3*reconnectTime; m.w.Run(quietTime) {
-		if at, _ := m.w.LastBridgeCommand(); m.w.Now()-at >= quietTime {
+		if m.isSilent() {
 			return
 		}
 	}
 	if backlogs, other := m.remaining(); len(backlogs) == 0 && other == "" &&
-		m.w.Now()-m.w.LastClientCommand() > 2*reconnectTime {
+		m.w.Now()-m.w.LastClientCommand() > 2*reconnectTime && !m.fallsSilentAfterBacklog() {
 		_, command := m.w.LastBridgeCommand()
 		m.violate(Restless, "no queue has a message, but the brokers still send %T %+[1]v", command)
 	}
+}
+
+func (m *Monitor) isSilent() bool {
+	at, _ := m.w.LastBridgeCommand()
+	return m.w.Now()-at >= quietTime
+}
+
+// fallsSilentAfterBacklog allows one quietTime for each advisory that still waits for a bridge, and
+// reports whether the brokers fall silent by then. A client that has polled leaves many advisories,
+// which take long to cross a slow link with a small prefetch.
+func (m *Monitor) fallsSilentAfterBacklog() bool {
+	for range m.pendingAdvisories() {
+		if m.w.Run(quietTime); m.isSilent() {
+			return true
+		}
+	}
+	return m.isSilent()
+}
+
+func (m *Monitor) pendingAdvisories() (count int64) {
+	for _, n := range m.w.Nodes() {
+		if !n.Up() {
+			continue
+		}
+		for _, client := range n.Core().Clients() {
+			for _, c := range client.Consumers {
+				if c.Info.Destination.IsAdvisory() {
+					count += c.Pending
+				}
+			}
+		}
+	}
+	return count
 }
