@@ -117,8 +117,13 @@ const pauseBytes = 32 << 10
 
 // Pause sleeps for d while input accumulates in the socket. Only the reader may call it.
 func (c *Conn) Pause(d time.Duration) {
-	raw := &c.socket().raw
+	socket := c.socket()
+	raw := &socket.raw
 	if !raw.available() { // there is no wake-up to save
+		return
+	}
+	// A read through TLS or a WebSocket takes only a few small records, however many have arrived.
+	if socket != c && pollInput(socket.Conn).Pending {
 		return
 	}
 	raw.setLowWater(pauseBytes)
