@@ -374,9 +374,13 @@ public class Patterns {
         Session s = session(near, false); // a browser sees only its own broker
         steps.add(() -> {
             String selector = "number = " + ThreadLocalRandom.current().nextInt(depth);
-            try (QueueBrowser browser = s.createBrowser(deep, selector)) {
-                if (!Collections.list(browser.getEnumeration()).isEmpty()) {
-                    return 1;
+            // The client looks for a message and then for the end of the list, without a lock. If
+            // both arrive in between, it reports an empty list, about once in 100,000 times.
+            for (int tries = 0; tries < 2; tries++) {
+                try (QueueBrowser browser = s.createBrowser(deep, selector)) {
+                    if (!Collections.list(browser.getEnumeration()).isEmpty()) {
+                        return 1;
+                    }
                 }
             }
             throw new IllegalStateException("no message for " + selector);
