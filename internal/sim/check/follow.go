@@ -114,7 +114,8 @@ func (m *Monitor) isSilent() bool {
 // which take long to cross a slow link with a small prefetch.
 func (m *Monitor) fallsSilentAfterBacklog() bool {
 	for range m.pendingAdvisories() {
-		if m.w.Run(quietTime); m.isSilent() {
+		m.w.Run(quietTime)
+		if m.isSilent() {
 			return true
 		}
 	}
