@@ -270,7 +270,8 @@ func TestOnlyTheUsersOfThePeerGroupsCanBePeers(t *testing.T) {
 	g := linked{operated(t, `peerGroups="others, limited"`, guarded+`<transportConnectors>
 		<transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>`), t}
 	startLinked(t, "shop", "", Options{}).bridgeTo(g, `userName="limited" password="pw"`, "")
-	for name, duplex := range map[string]bool{"bob": false, "shop": true} {
+	for _, name := range []string{"shop", "bob"} {
+		duplex := name == "shop"
 		x := startLinked(t, name, "", Options{})
 		if _, err := x.AddConnector(t.Context(), fmt.Sprintf(`<networkConnector name="intruder"`+
 			` uri="static:(%s)" userName="root" password="pw" duplex="%v"/>`, g.url(), duplex),
@@ -280,7 +281,10 @@ func TestOnlyTheUsersOfThePeerGroupsCanBePeers(t *testing.T) {
 		x.shows("peerGroups", func(context.Context) (any, error) { return x.Bridges(), nil })
 		lacks(t, x.shows(`"brokers"`, x.network), "to-b")
 	}
-	lacks(t, g.shows("to-b", g.network), "intruder", "bob")
+	g.shows(`"[b shop shop-b] []"`, g.outline)
+	// Only the finding about the refused logins names the broker that was refused last.
+	const refusal = `"waitsFor":{"for":"bridge","subject":"bob"}`
+	lacks(t, strings.Replace(g.shows("to-b", g.network), refusal, "", 1), "intruder", "bob")
 	g.send(operate.SendRequest{Destination: "q", User: "root", Password: "pw"}) // as a client
 }
 
