@@ -337,6 +337,9 @@ func lowerLimit(limit operate.Limit, headers string, factor int64) func(*limitSc
 	return func(s *limitScene, percent int) {
 		s.backlog(headers)
 		bytes := factor * s.row().Used * 100 / int64(percent+2)
+		if bytes == 0 {
+			return // The store has not reported its size yet, so the test calls this function again.
+		}
 		must.OK(s.t, s.SetLimit(s.t.Context(), limit, "", bytes))
 	}
 }
