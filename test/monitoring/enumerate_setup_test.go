@@ -37,6 +37,17 @@ const expiry = `<destinationPolicy><policyMap><policyEntries>
 <individualDeadLetterStrategy queuePrefix="DLQ."/></deadLetterStrategy></policyEntry>
 </policyEntries></policyMap></destinationPolicy>`
 
+// keepVMConnector is a bean for ActiveMQ's file that keeps its connector vm://a open.
+//
+// The bridge and sendTextMessage both use that connector, and VMTransportServer closes it when its
+// count of connections reaches zero. After a refused login, two threads stop the connection, and
+// sometimes both lower the count. ActiveMQ would then lose its bridge for good. So the bean raises
+// the count by more than the test has logins.
+const keepVMConnector = `<bean class="java.lang.Integer"><constructor-arg type="int"
+value="#{new org.springframework.beans.DirectFieldAccessor(
+T(org.apache.activemq.transport.vm.VMTransportFactory).SERVERS['a'])
+.getPropertyValue('connectionCount').addAndGet(1000000)}"/></bean>`
+
 // stage is a busy broker with logins, whose MBeans testdata/Members.java reads and calls.
 //
 // An operation may destroy what it is called on. So the destinations and the clients belong to a
@@ -71,7 +82,8 @@ func startStages(t *testing.T) (activeMQ, hopwire *stage) {
 	}
 	const agent = "-Dcom.sun.management.jmxremote."
 	port := broker.FreePort(t)
-	b := broker.Start(t, broker.ActiveMQ6, broker.Options{Name: "a", Config: text(),
+	b := broker.Start(t, broker.ActiveMQ6, broker.Options{Name: "a",
+		Config: strings.Replace(text(), "</beans>", keepVMConnector+"</beans>", 1),
 		JVM: append(broker.JMXOptions(port), agent+"authenticate=true",
 			agent+"password.file="+passwords, agent+"access.file="+levels)})
 	theirs := &site{t: t, openWire: b.URL(), jmx: broker.JMXURL(port)}
