@@ -34,10 +34,14 @@ var (
 var topologies = []struct {
 	name  string
 	start func(*testing.T) *site
+	// length multiplies the rounds of the full size.
+	length int
 }{
-	{"one", func(t *testing.T) *site { return startOne(t, broker.Hopwire) }},
-	{"mesh", startMesh},
-	{"group", startGroup},
+	{"one", func(t *testing.T) *site { return startOne(t, broker.Hopwire) }, 1},
+	// The brokers of a mesh share the load, so their buffers and their producers' windows take longer
+	// to fill.
+	{"mesh", startMesh, 2},
+	{"group", startGroup, 1},
 }
 
 func TestMain(m *testing.M) {
@@ -102,7 +106,9 @@ func TestBrokersDoNotAge(t *testing.T) {
 	for _, topology := range topologies {
 		t.Run(topology.name, func(t *testing.T) {
 			s := topology.start(t)
-			profiles := age(t, s, z)
+			run := z
+			run.rounds *= need.Shorten(topology.length, 1)
+			profiles := age(t, s, run)
 			for _, n := range s.brokers {
 				for _, v := range judge(n.samples, z) {
 					fmt.Printf("%s, %s, %v\n", topology.name, n.label, v)
@@ -111,11 +117,12 @@ func TestBrokersDoNotAge(t *testing.T) {
 					}
 					t.Errorf("%s has aged; %v", n.label, v)
 					if v.quantity == otherHeap {
-						t.Log(pprof(t, "-top", "-nodecount=20", "-diff_base="+n.profile(profiles, z.rounds/2),
-							n.profile(profiles, z.rounds)))
+						t.Log(pprof(t, "-top", "-nodecount=20", "-diff_base="+n.profile(profiles, run.rounds/2),
+							n.profile(profiles, run.rounds)))
 					}
 				}
 			}
+			s.awaitVisitorsForgotten()
 		})
 	}
 }

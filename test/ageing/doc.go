@@ -1,12 +1,13 @@
 // Package ageing tests that brokers do not grow with what they have done. `make ageing` runs it.
 //
-// One broker, a mesh and a replicated group each get 40 rounds of half a million messages. In a
-// round, persistent messages first pass through a fault. Then non-persistent messages and
-// short-lived clients of OpenWire, MQTT and STOMP follow. jobs_test.go has the mixture. Each visit
-// waits for all its messages, so a lost one fails the test.
+// One broker, a mesh and a replicated group get rounds of half a million messages: the mesh 80
+// rounds, and the others 40. In a round, persistent messages first pass through a fault. Then
+// non-persistent messages and short-lived clients of OpenWire, MQTT and STOMP follow. jobs_test.go
+// has the mixture. Each visit waits for all its messages, so a lost one fails the test.
 //
 // The last rounds of each half end with a sample of the brokers at rest. judge_test.go compares
-// the two halves, and has each allowance with its reason.
+// the two halves, and has each allowance with its reason. After the last round, the stores must
+// forget every subscriber that has come and gone (records_test.go).
 //
 // # What would hide a leak
 //

@@ -60,10 +60,10 @@ var (
 	// storedState is what the store has apart from its duplicate detection, so it shows a small leak
 	// on disk.
 	storedState = &quantity{name: "stored state", unit: kilobytes}
-	// storedSubscribers is a part of storedState, and is judged only as that. A sample may include
-	// subscribers that have just moved, which a broker is about to forget. That takes five minutes if
-	// the subscription was removed on the new broker meanwhile.
+	// storedSubscribers is a part of storedState, and is judged only as that.
 	storedSubscribers = &quantity{name: "subscribers in the stored state", unit: kilobytes}
+	// storedVisitors is not in storedState, and awaitVisitorsForgotten checks it.
+	storedVisitors = &quantity{name: "stored records of visitors", unit: count}
 	// The bounds are those of the manual, for the destinations of this load.
 	storedDuplicates = &quantity{name: "stored duplicate-detection records", unit: count,
 		bound: 500_000, neverFull: true}
@@ -104,8 +104,9 @@ var tables = []*quantity{
 }
 
 var quantities = slices.Concat([]*quantity{liveHeap, otherHeap}, tables, []*quantity{disk, diskData,
-	storedState, storedSubscribers, storedDuplicates, storedProducers, openFiles, otherFiles,
-	goroutines, destinations, subscriptions, restart, restartCPU, restartWithHistory, historyFile})
+	storedState, storedSubscribers, storedVisitors, storedDuplicates, storedProducers, openFiles,
+	otherFiles, goroutines, destinations, subscriptions, restart, restartCPU, restartWithHistory,
+	historyFile})
 
 // sample has the figures of one rest.
 type sample map[*quantity]float64
@@ -153,7 +154,7 @@ func judge(samples []sample, z size) (all []verdict) {
 	first, second := samples[:len(samples)/2], samples[len(samples)/2:]
 	for _, q := range quantities {
 		isMeasured := slices.ContainsFunc(samples, func(x sample) bool { return x.has(q) })
-		if !isMeasured || q == storedSubscribers {
+		if !isMeasured || q == storedSubscribers || q == storedVisitors {
 			continue
 		}
 		v := verdict{quantity: q, half: q.typical(first), end: q.typical(second)}
@@ -183,20 +184,14 @@ func growthOfReadingHistory(first, second []sample) float64 {
 	return reading * max(0, historyFile.typical(second)-before) / max(1, before)
 }
 
-// typical returns the median of some samples. Of the subscribers in the stored state it takes the
-// lowest sample, which a leak raises too.
+// typical returns the median of some samples.
 func (q *quantity) typical(samples []sample) float64 {
-	var values, subscribers []float64
+	var values []float64
 	for _, x := range samples {
-		var part float64
-		if q == storedState {
-			part = x[storedSubscribers]
-		}
-		values = append(values, x[q]-part)
-		subscribers = append(subscribers, part)
+		values = append(values, x[q])
 	}
 	slices.Sort(values)
-	return values[len(values)/2] + slices.Min(subscribers)
+	return values[len(values)/2]
 }
 
 func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
@@ -230,28 +225,6 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 			samples = append(samples, sample{c.q: value})
 		}
 		if v := judge(samples, c.z)[0]; v.hasAged() != c.hasAged {
-			t.Errorf("%s: hasAged = %v, want %v; %v", c.name, v.hasAged(), c.hasAged, v)
-		}
-	}
-}
-
-func TestOnlySubscribersAreJudgedByTheirLowestSample(t *testing.T) {
-	steady := []float64{12, 12, 12, 12, 12, 12}
-	comesAndGoes := []float64{12, 12, 25, 13, 25, 29}
-	for _, c := range []struct {
-		name              string
-		subscribers, rest []float64
-		hasAged           bool
-	}{
-		{"subscribers that have just moved", comesAndGoes, steady, false},
-		{"subscribers that are never forgotten", []float64{12, 12, 25, 18, 25, 29}, steady, true},
-		{"other state with one low sample", steady, comesAndGoes, true},
-	} {
-		var samples []sample
-		for i, part := range c.subscribers {
-			samples = append(samples, sample{storedState: part + c.rest[i], storedSubscribers: part})
-		}
-		if v := judge(samples, full)[0]; v.hasAged() != c.hasAged {
 			t.Errorf("%s: hasAged = %v, want %v; %v", c.name, v.hasAged(), c.hasAged, v)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -151,11 +150,16 @@ func pprof(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// measureContent measures what the broker knows. A backup has its store without the garbage.
+// measureContent measures what the broker knows.
 func (n *node) measureContent(t *testing.T, x sample) {
 	status := n.status(t)
 	x[destinations] = float64(len(status.Destinations))
 	x[subscriptions] = float64(len(status.Subscriptions))
+	x.addStore(t, n.content(t))
+}
+
+// content returns the broker's store without the garbage, by restoring a backup.
+func (n *node) content(t *testing.T) store.Snapshot {
 	file := filepath.Join(n.Dir(), "backup")
 	binary := must.Get(broker.Binary())(t)
 	out, err := exec.Command(binary, "backup", file, "--data-dir", n.Dir()).CombinedOutput()
@@ -166,7 +170,7 @@ func (n *node) measureContent(t *testing.T, x sample) {
 	stream := bytes.NewReader(must.Get(os.ReadFile(file))(t))
 	must.Get(backup.Restore(t.Context(), stream, restored, backup.RestoreOptions{}))(t)
 	must.OK(t, os.Remove(file))
-	x.addStore(t, must.Get(restored.Snapshot())(t))
+	return must.Get(restored.Snapshot())(t)
 }
 
 func (x sample) addStore(t *testing.T, content store.Snapshot) {
@@ -174,7 +178,9 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 	for _, name := range must.Get(content.MetaNames())(t) {
 		x[storedState] += float64(len(name) + len(must.Get(content.Meta(name))(t)))
 	}
-	for _, r := range must.Get(content.Records())(t) {
+	lasting, ofVisitors := splitRecords(must.Get(content.Records())(t))
+	x[storedVisitors] = float64(len(ofVisitors))
+	for _, r := range lasting {
 		size := float64(len(r.Key) + len(r.Value))
 		x[storedState] += size
 		if isOfSubscriber(r.Key) {
@@ -189,12 +195,6 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 			x[storedDuplicates] += float64(len(peer.List))
 		}
 	}
-}
-
-// isOfSubscriber reports whether a record has one of the keys of package sessions.
-func isOfSubscriber(key string) bool {
-	kind, _, _ := strings.Cut(key, "/")
-	return slices.Contains([]string{"jms1", "jms1-peer", "mqtt", "mqtt-peer"}, kind)
 }
 
 func (n *node) data() string { return filepath.Join(n.Dir(), "data") }
