@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/kit/child"
 )
 
 // runMain replaces the function of that name in the clone of a release. It runs the binary.
@@ -17,8 +18,8 @@ func runMain(t *testing.T, args []string, in io.Reader, out, errOut io.Writer) i
 	}
 	cmd.Stdout = out
 	cmd.Stderr = errOut
-	if err := cmd.Run(); cmd.ProcessState == nil {
-		t.Errorf("%v: %v", args, err)
-	}
+	// A test can be skipped while its command waits for a broker, so the command must die with the
+	// test's process.
+	_ = child.Start(t, cmd).Err() // the exit code tells the result
 	return cmd.ProcessState.ExitCode()
 }
