@@ -124,15 +124,20 @@ func (d *demandSub) hasSaferRival(c network.Candidate) bool {
 	// Rather than change its consumer, such a message takes a detour that the TTLs allow.
 	keepsBroker := (m.GroupID != "" || d.options.Exclusive) && !d.outOfReach(m)
 	// A replay serves the consumers behind it. It yields only to a better path to the same consumers.
-	keepsBroker = keepsBroker || (d.goesBack(m) && !isDeadEnd)
+	isReplay := d.goesBack(m) && !isDeadEnd
+	keepsBroker = keepsBroker || isReplay
+	// A path that goes back later is not better, because a broker on that path may forbid replay. So
+	// a message exceeds a TTL on such a path only if no bridge replays the message from here.
+	prefersReplay := d.goesBackLater(m) && !d.session.ttlPasses(m, d.destinationOf(m), 0)
 	for _, s := range d.session.group.byDemand[d.Dest] {
 		for _, x := range s.table.OfDestination(d.Dest) {
-			if x.State != demand.Active || !x.HasConsumers() {
+			if x.State != demand.Active || !x.HasConsumers() || (isReplay && x.goesBackLater(m)) {
 				continue
 			}
-			// A replay may never be allowed further on, so it is safer only than a dead end.
+			// A replay may never be allowed further on, so it is safer only than a worse path.
 			isSafer := !x.goesBack(m) && (x.described.Routed || (isTooLong && !x.isTooLongFor(m)))
-			isSafer = isSafer || (isDeadEnd && !x.isDeadEndFor(m))
+			isWorse := isDeadEnd || (prefersReplay && x.goesBack(m))
+			isSafer = isSafer || (isWorse && !x.isDeadEndFor(m))
 			if isSafer && (!keepsBroker || x.consumersBroker() == d.consumersBroker()) && x.mayTake(c) {
 				return true
 			}
@@ -144,6 +149,12 @@ func (d *demandSub) hasSaferRival(c network.Candidate) bool {
 // goesBack reports whether a queue's message has visited the subscription's peer.
 func (d *demandSub) goesBack(m *message.Message) bool {
 	return !d.Dest.IsTemp() && message.Visited(m.BrokerPath, d.session.peer.ID)
+}
+
+// goesBackLater reports whether a message has visited not the peer, but a broker behind the peer.
+func (d *demandSub) goesBackLater(m *message.Message) bool {
+	isVisited := func(id message.BrokerID) bool { return message.Visited(m.BrokerPath, id) }
+	return !d.goesBack(m) && slices.ContainsFunc(d.path, isVisited)
 }
 
 // isDeadEndFor reports whether all consumers of the subscription are known to be out of the reach
