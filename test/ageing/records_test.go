@@ -46,11 +46,12 @@ func splitRecords(all []store.Record) (lasting, ofVisitors []store.Record) {
 	return lasting, ofVisitors
 }
 
-// awaitVisitorsForgotten waits until no store has a record about the client of a visit.
+// awaitVisitorsForgotten waits until no broker that serves clients has a record of a visitor.
 func (s *site) awaitVisitorsForgotten() {
 	backups := time.Tick(5 * time.Second)
+	deadline := time.Now().Add(forgetTime)
 	for _, n := range s.servers() {
-		wait.For(s.t, forgetTime, "forgotten by "+n.label, func() (string, bool) {
+		wait.For(s.t, time.Until(deadline), "forgotten by "+n.label, func() (string, bool) {
 			<-backups
 			content := n.content(s.t)
 			defer content.Close()
@@ -84,9 +85,9 @@ func TestOnlyTheRecordsOfVisitorsAreLeftOutOfTheStoredState(t *testing.T) {
 	gotLasting, gotOfVisitors := splitRecords(slices.Concat(ofVisitors, lasting))
 	hasSameKey := func(a, b store.Record) bool { return a.Key == b.Key }
 	if !slices.EqualFunc(gotLasting, lasting, hasSameKey) {
-		t.Errorf("lasting = %s, want %s", gotLasting, lasting)
+		t.Errorf("lasting = %v, want %v", gotLasting, lasting)
 	}
 	if !slices.EqualFunc(gotOfVisitors, ofVisitors, hasSameKey) {
-		t.Errorf("ofVisitors = %s, want %s", gotOfVisitors, ofVisitors)
+		t.Errorf("ofVisitors = %v, want %v", gotOfVisitors, ofVisitors)
 	}
 }
