@@ -21,6 +21,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # test/upgrade builds the releases from their commits
+          fetch-depth: 0 # test/upgrade builds the last release from its commit
       - uses: ./.github/actions/setup
       - run: bash .ci/run ${{ matrix.sequence }}

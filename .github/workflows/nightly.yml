@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # test/upgrade builds the releases from their commits
+          fetch-depth: 0 # test/upgrade builds the last release from its commit
       - uses: ./.github/actions/setup
       - run: make deps ${{ matrix.target }}
       - if: failure() && matrix.target == 'fuzz'

@@ -237,11 +237,11 @@ func TestEveryCommandNamesABrokerInTheSameWayAndSaysWhatItLeavesOut(t *testing.T
 		"--all-brokers")
 }
 
-func TestActiveMQAndAnOlderReleaseAreNamedAndTheCommandFails(t *testing.T) {
+func TestActiveMQIsNamedAndTheCommandFails(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	binary := released.Binary(t, released.Commit060)
 	old := broker.New(t, broker.Hopwire, broker.Options{Name: "old"})
+	binary := released.Binary(t)
 	old.Become(broker.Hopwire, func() *exec.Cmd {
 		cmd := exec.Command(binary, "start", filepath.Join(old.Dir(), "activemq.xml"))
 		cmd.Env = rundir.Environ(t)
@@ -249,10 +249,8 @@ func TestActiveMQAndAnOlderReleaseAreNamedAndTheCommandFails(t *testing.T) {
 	})
 	old.Restart()
 	startLinked(t, "a", old, broker.Start(t, broker.ActiveMQ, broker.Options{Name: "amq"}))
-	repeatUntil(t, exitUnavailable, `broker amq: it is ActiveMQ.*broker old: it runs an older release`,
+	repeatUntil(t, exitUnavailable, `broker amq: it is ActiveMQ`,
 		always("list", "queues", "--all-brokers", "-b", "a"))
-	expect(t, exitFailed, `broker old runs an older version.*upgrade it or select another`, "list",
-		"queues", "--all-brokers", "-b", "old")
 	expect(t, exitDone, ``, "send", "Q", "one", "-b", "old")
 	expect(t, exitDone, `^queue://Q: 1 message\n`, "browse", "Q", "-b", "old")
 }

@@ -12,34 +12,26 @@ import (
 const differencesFile = "differences.txt"
 
 // goodReasons are the reasons for which a result may differ from that of a release.
-var goodReasons = []string{"corrected", "reworded", "allowed"}
-
-// subject names a script or a test of a release.
-type subject struct{ release, name string }
+var goodReasons = []string{"corrected", "reworded", "allowed", "retired"}
 
 // noDigest is the digest of a test, whose output is not repeatable.
 const noDigest = "-"
 
-// readDifferences returns the digest of each listed difference.
-func readDifferences(t *testing.T) map[subject]string {
+// readDifferences returns the digest of each listed script or test, by its name.
+func readDifferences(t *testing.T) map[string]string {
 	t.Helper()
-	digests := map[subject]string{}
+	digests := map[string]string{}
 	for i, line := range strings.Split(string(must.Get(os.ReadFile(differencesFile))(t)), "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		head, why, _ := strings.Cut(line, ": ")
 		fields := strings.Fields(head)
-		if len(fields) != 4 || !slices.Contains(goodReasons, fields[3]) || why == "" {
-			t.Fatalf("%s:%d: write RELEASES NAME DIGEST REASON: WHY, with one of the reasons %v",
+		if len(fields) != 3 || !slices.Contains(goodReasons, fields[2]) || why == "" {
+			t.Fatalf("%s:%d: write NAME DIGEST REASON: WHY, with one of the reasons %v",
 				differencesFile, i+1, goodReasons)
 		}
-		for version := range strings.SplitSeq(fields[0], ",") {
-			if !slices.ContainsFunc(played, func(r release) bool { return r.version == version }) {
-				t.Fatalf("%s:%d: release %s is not played; remove it", differencesFile, i+1, version)
-			}
-			digests[subject{version, fields[1]}] = fields[2]
-		}
+		digests[fields[0]] = fields[1]
 	}
 	return digests
 }

@@ -38,7 +38,7 @@ func TestTheProgramsOfTheLastReleaseKeepWorking(t *testing.T) {
 			passed := 0
 			for _, name := range slices.Sorted(maps.Keys(results)) {
 				r := results[name]
-				_, isListed := listed[subject{released.LastVersion, name}]
+				_, isListed := listed[name]
 				switch {
 				case r.action == "pass" && isListed:
 					t.Errorf("%s passes; remove its line from %s", name, differencesFile)
@@ -47,8 +47,7 @@ func TestTheProgramsOfTheLastReleaseKeepWorking(t *testing.T) {
 				case r.action == "skip", r.action == "pause": // the package's own result reports a crash
 				case !isListed && !r.hasFailedSubtest:
 					t.Errorf("%s\nRestore the release's result. If there is a good reason for the new one,"+
-						" %s needs this line:\n%s %s %s REASON: WHY", &r.output, differencesFile,
-						released.LastVersion, name, noDigest)
+						" %s needs this line:\n%s %s REASON: WHY", &r.output, differencesFile, name, noDigest)
 				}
 			}
 			if passed == 0 {
@@ -63,8 +62,8 @@ func TestTheProgramsOfTheLastReleaseKeepWorking(t *testing.T) {
 func checkOutLastRelease(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	for _, args := range [][]string{
-		{"clone", "--quiet", "--shared", "--no-checkout", need.Commit(t, released.LastCommit), dir},
-		{"-C", dir, "checkout", "--quiet", "--detach", released.LastCommit},
+		{"clone", "--quiet", "--shared", "--no-checkout", need.Commit(t, released.Commit), dir},
+		{"-C", dir, "checkout", "--quiet", "--detach", released.Commit},
 	} {
 		if out, err := exec.CommandContext(t.Context(), "git", args...).CombinedOutput(); err != nil {
 			t.Fatalf("git %v: %v\n%s", args, err, out)

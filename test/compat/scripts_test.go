@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os/exec"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 
@@ -24,60 +22,41 @@ import (
 	"hopwire/test/network"
 )
 
-type release struct{ version, commit string }
-
-// played are the releases whose scripts are played.
-var played = []release{
-	{released.PreviousVersion, released.PreviousCommit},
-	{released.LastVersion, released.LastCommit},
-}
-
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(generate.GCPercent)
 	m.Run()
 }
 
-// releasedScript is a script as one or more releases have it.
-type releasedScript struct{ name, text string }
-
-func TestTheScriptsOfReleasesKeepTheirTranscripts(t *testing.T) {
+func TestTheScriptsOfTheLastReleaseKeepTheirTranscripts(t *testing.T) {
 	listed := readDifferences(t)
-	versions := map[releasedScript][]string{}
-	unknown := maps.Clone(listed)
-	for _, r := range played {
-		for _, s := range scriptsOf(t, r) {
-			versions[s] = append(versions[s], r.version)
-			delete(unknown, subject{r.version, s.name})
+	scripts := releasedScripts(t)
+	for name, digest := range listed {
+		if _, isScript := scripts[name]; !isScript && digest != noDigest {
+			t.Errorf("%s: release %s has no script %s", differencesFile, released.Version, name)
 		}
 	}
-	for s, digest := range unknown {
-		if digest != noDigest {
-			t.Errorf("%s: release %s has no script %s", differencesFile, s.release, s.name)
-		}
-	}
-	for s, versions := range versions {
-		t.Run(s.name+"/"+strings.Join(versions, ","), func(t *testing.T) {
+	for name, text := range scripts {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report, digest := play(t, s.text)
-			isListed := func(version string) bool { return listed[subject{version, s.name}] == digest }
+			report, digest := play(t, text)
 			switch {
-			case !slices.ContainsFunc(versions, func(v string) bool { return !isListed(v) }):
+			case digest == listed[name]:
 			case report == "":
 				t.Errorf("the transcript is that of the release; remove its line from %s", differencesFile)
 			default:
 				t.Errorf("%s\nRestore the release's result. If there is a good reason for the new one, %s"+
-					" needs this line:\n%s %s %s REASON: WHY", report, differencesFile,
-					strings.Join(versions, ","), s.name, digest)
+					" needs this line:\n%s %s REASON: WHY", report, differencesFile, name, digest)
 			}
 		})
 	}
 }
 
-// scriptsOf reads a release's scripts from the repository's history.
-func scriptsOf(t *testing.T, r release) (scripts []releasedScript) {
+// releasedScripts reads the last release's scripts, by their names, from the repository's history.
+func releasedScripts(t *testing.T) map[string]string {
 	t.Helper()
-	git := exec.CommandContext(t.Context(), "git", "archive", r.commit+":test/network")
-	git.Dir = need.Commit(t, r.commit)
+	scripts := map[string]string{}
+	git := exec.CommandContext(t.Context(), "git", "archive", released.Commit+":test/network")
+	git.Dir = need.Commit(t, released.Commit)
 	archive := tar.NewReader(bytes.NewReader(must.Get(git.Output())(t)))
 	for {
 		file, err := archive.Next()
@@ -87,11 +66,11 @@ func scriptsOf(t *testing.T, r release) (scripts []releasedScript) {
 		must.OK(t, err)
 		if name, isScript := strings.CutSuffix(file.Name, ".txt"); isScript &&
 			strings.Count(name, "/") == 1 {
-			scripts = append(scripts, releasedScript{name, string(must.Get(io.ReadAll(archive))(t))})
+			scripts[name] = string(must.Get(io.ReadAll(archive))(t))
 		}
 	}
 	if len(scripts) == 0 {
-		t.Fatalf("release %s has no scripts", r.version)
+		t.Fatalf("release %s has no scripts", released.Version)
 	}
 	return scripts
 }
@@ -101,11 +80,17 @@ func scriptsOf(t *testing.T, r release) (scripts []releasedScript) {
 func play(t *testing.T, text string) (report, digest string) {
 	s := script.New(script.Options{Capture: true})
 	var description, transcript strings.Builder
+	hasFailed := false
 	datadriven.RunTestFromString(t, text, func(t *testing.T, d *datadriven.TestData) string {
+		if hasFailed {
+			return d.Expected
+		}
 		commands := network.Commands(d)
 		out, err := s.Play(commands)
 		if err != nil {
-			d.Fatalf(t, "in this block, %v", err)
+			// The script uses a word that this tree lacks, so its later blocks mean nothing.
+			out = fmt.Sprintln("error:", err)
+			hasFailed = true
 		}
 		if strings.TrimSuffix(out, "\n") != strings.TrimSuffix(d.Expected, "\n") {
 			fmt.Fprintf(&description, "\n%s\n---- the release:\n%s---- this tree:\n%s", commands,

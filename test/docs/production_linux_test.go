@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/server"
 	"hopwire/test/interop/jms"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -50,7 +51,7 @@ func newOperator(t *testing.T, kind string) (o *operator, entered bool) {
 		o.page += read(t, page)
 	}
 	prepareNetwork(t)
-	o.buildPackage("0.9.0", "/mnt/bin/hopwire")
+	o.buildPackage(server.Version, "/mnt/bin/hopwire")
 	for _, name := range hostNames[:3] {
 		startHost(t, name)
 	}

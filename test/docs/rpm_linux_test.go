@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hopwire/internal/server"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/released"
 )
@@ -42,7 +43,7 @@ cp $tree/RPMS/noarch/*.rpm "$3/$1.rpm"`
 func TestAnRPMIsDowngradedAndTakenBackIfItsBrokerFails(t *testing.T) {
 	need.Soak(t)
 	need.PackageTool(t, "rpmbuild")
-	old := released.Binary(t, released.LastCommit)
+	old := released.Binary(t)
 	o, entered := newOperator(t, "--mesh")
 	if !entered {
 		return
@@ -51,16 +52,18 @@ func TestAnRPMIsDowngradedAndTakenBackIfItsBrokerFails(t *testing.T) {
 		printf '#!/bin/sh\n[ "$1" != start ] && exec /mnt/bin/hopwire "$@"\n' > /mnt/old/broken
 		chmod +x /mnt/old/broken
 		ssh mq1 "echo '%%_dbpath /var/lib/rpm' | sudo install -D /dev/stdin /etc/rpm/macros"`, old))
-	for version, executable := range map[string]string{released.LastVersion: "/mnt/old/hopwire",
-		"0.9.0": "/mnt/bin/hopwire", "9.0.0": "/mnt/old/broken"} {
+	for version, executable := range map[string]string{released.Version: "/mnt/old/hopwire",
+		server.Version: "/mnt/bin/hopwire", "9.0.0": "/mnt/old/broken"} {
 		runScript(t, rpmScript, version, executable, o.dir, filepath.Join(root, "packaging"))
 	}
 	const status = "ssh mq1 sudo hopwire status"
-	o.shell("hopwire deploy --package 0.9.0.rpm prod;" + asApplication + "hopwire send ledger kept")
-	o.prints("hopwire deploy --package "+released.LastVersion+".rpm prod;"+status,
-		"1 restarted.*broker mq1  "+released.LastVersion)
-	o.prints("hopwire deploy --rollback prod;"+status, "1 restarted.*broker mq1  0.9.0")
+	o.shell("hopwire deploy --package " + server.Version + ".rpm prod")
+	o.shell(asApplication + "hopwire send ledger kept")
+	o.prints("hopwire deploy --package "+released.Version+".rpm prod;"+status,
+		"1 restarted.*broker mq1  "+released.Version)
+	o.prints("hopwire deploy --rollback prod;"+status, "1 restarted.*broker mq1  "+server.Version)
 	o.prints("! hopwire deploy --package 9.0.0.rpm prod", "the previous files are back on mq1")
-	o.prints("ssh mq1 sudo rpm -q hopwire;"+status, "hopwire-0.9.0.*broker mq1  0.9.0")
+	o.prints("ssh mq1 sudo rpm -q hopwire;"+status,
+		"hopwire-"+server.Version+".*broker mq1  "+server.Version)
 	o.prints(asApplication+"hopwire consumer ledger --messageCount 1", "kept")
 }

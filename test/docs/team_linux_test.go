@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/server"
 	"hopwire/test/kit/child"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -16,8 +17,6 @@ import (
 
 // workAsATeamBriefly is the part of workAsATeam that needs few restarts.
 func (o *operator) workAsATeamBriefly() {
-	o.shell(addUser("prod", "old"))
-	o.section("A directory of Hopwire 0.6.0 or earlier")
 	o.deployFromAStaleFolder()
 	o.section("Roll back")
 	o.expect("  removes user crm\n")
@@ -26,11 +25,9 @@ func (o *operator) workAsATeamBriefly() {
 	o.loseTheFolder()
 }
 
-// workAsATeam follows docs/operating/deploy.md and docs/networks/linking.md under load. The folder
-// was written by release 0.6.0.
+// workAsATeam follows docs/operating/deploy.md and docs/networks/linking.md under load.
 func (o *operator) workAsATeam() {
 	finish := o.startVerify(asApplication, "")
-	o.turnTheCheckOn()
 	o.deployFromAStaleFolder()
 	o.fetchAHotfix()
 	o.useWhatOnlyTheHostsHave()
@@ -79,16 +76,8 @@ func (o *operator) sendAs(user string) string {
 	return o.at("mq3") + "hopwire send team x --user " + user + " --password " + user + "-" + user
 }
 
-func (o *operator) turnTheCheckOn() {
-	o.shell("cp -a prod bob;" + addUser("bob", "early") + "hopwire deploy --author bob@desk bob")
-	o.prints(addUser("prod", "old")+"hopwire deploy prod", `warning: overwriting deployment \d+ by`+
-		` bob@desk.*adds user early.*refuseUnseenChanges=true.*removes user early`)
-	o.section("A directory of Hopwire 0.6.0 or earlier")
-	o.prints("! hopwire deploy bob", "no host was changed, because bob lacks")
-	o.shell("rm -r bob")
-}
-
 func (o *operator) deployFromAStaleFolder() {
+	o.shell(addUser("prod", "old") + "hopwire deploy prod")
 	o.shell("cp -a prod bob;" + addUser("bob", "billing") + `sed -i '/old\.password/d' bob/shared/*
 		hopwire init --renew bob; hopwire deploy --author bob@desk bob`)
 	o.prints(addUser("prod", "crm")+"! hopwire deploy prod", `the hosts have deployment \d+ by`+
@@ -160,17 +149,13 @@ func (o *operator) lockClientsOutAndRollBack() {
 }
 
 func (o *operator) downgrade() {
-	const version = "0.6.0"
-	o.prints(`rm -r bob; cp -a prod bob
-		sed -i 's/topic=">" storeLimit=/sendReusedIdToDLQ="false" &/' bob/shared/activemq.xml
-		! hopwire deploy --package hopwire_`+version+`_amd64.deb bob`,
-		"no host was changed: mq1: hopwire "+version+" refuses the files.*sendReusedIdToDLQ")
 	o.section("Downgrade")
 	versions := `for host in mq1 mq2 mq3; do ssh $host sudo hopwire status --json; done |
 		grep -o '^    "version": .*' | uniq -c`
-	o.prints(versions, `^ *3 +"version": "`+version+`",\n$`)
-	o.prints("hopwire deploy --rollback prod", "installs hopwire 0.9.0 in place of.*3 restarted")
-	o.prints(versions, `^ *3 +"version": "0.9.0",\n$`)
+	o.prints(versions, `^ *3 +"version": "`+released.Version+`",\n$`)
+	o.prints("hopwire deploy --rollback prod",
+		"installs hopwire "+server.Version+" in place of.*3 restarted")
+	o.prints(versions, `^ *3 +"version": "`+server.Version+`",\n$`)
 }
 
 func (o *operator) loseTheFolder() {
@@ -231,24 +216,7 @@ func (o *operator) linkSpokes() {
 	o.shell("for host in shop1 shop2; do ssh $host sudo systemctl stop hopwire; done")
 }
 
-// The hosts of an earlier release have no record, so the folder must be inferred from their files.
-func TestALostFolderIsRebuiltFromHostsWithoutARecord(t *testing.T) {
-	need.Soak(t)
-	old := released.Binary(t, released.Commit060)
-	o, entered := newOperator(t, "--mesh")
-	if !entered {
-		return
-	}
-	o.installByHand("0.6.0", old)
-	o.await("ssh mq1 sudo hopwire status", "mq2.*RUNNING.*mq3.*RUNNING|mq3.*RUNNING.*mq2.*RUNNING")
-	o.shell("mv prod lost")
-	o.section("Rebuild a lost directory")
-	o.shell("for host in mq1 mq2 mq3; do diff -r -x http-peers.txt lost/$host prod/$host; done")
-	o.prints("hopwire deploy prod", "0 restarted")
-	o.shell(asApplication + "hopwire send greetings hello;" + asAdmin + "hopwire health")
-}
-
-// Without relayClients, as in the groups of 0.5.0, a bad connector shows only at a takeover.
+// Without relayClients, a bad connector shows only at a takeover.
 func TestAGroupWhoseSlavesOpenNoPortsSurvivesABadConnector(t *testing.T) {
 	need.Soak(t)
 	o, entered := newOperator(t, "--replicated")
@@ -267,7 +235,7 @@ func TestAGroupWhoseSlavesOpenNoPortsSurvivesABadConnector(t *testing.T) {
 		o.edit(connector, "")
 	}
 
-	// An earlier release has rolled the connector out, and the members keep exiting.
+	// Somebody has rolled the connector out by hand, and the members keep exiting.
 	o.shell(`for host in mq1 mq2 mq3; do ssh $host "sudo sed -i 's,</transportConnectors>,\
 <transportConnector uri=\"ssl://192.0.2.77:8884\"/>&,' /etc/hopwire/activemq.xml &&
 		sudo systemctl kill --signal KILL hopwire"; done`)

@@ -9,59 +9,48 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/server"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/released"
 	"hopwire/test/kit/wait"
 )
 
-// release050 is the commit of Hopwire 0.5.0, the last release without hopwire deploy.
-const release050 = "44652532006dd80956cc796fcc83e17b17fc91ec"
-
 const unchanged = "deployed: 0 hosts changed, 0 restarted"
 
 func TestAGroupFollowsTheManualThroughTwoYears(t *testing.T) {
-	if need.Soaks() {
-		followTwoYears(t, "--replicated", "0.5.0", release050, nil)
-		return
-	}
-	followTwoYears(t, "--replicated", released.LastVersion, released.LastCommit,
-		(*operator).workAsATeamBriefly)
+	followTwoYears(t, "--replicated", (*operator).workAsATeamBriefly)
 }
 
 func TestAMeshFollowsTheManualThroughTwoYears(t *testing.T) {
-	if need.Soaks() {
-		followTwoYears(t, "--mesh", "0.5.0", release050, nil)
-		return
-	}
-	followTwoYears(t, "--mesh", released.LastVersion, released.LastCommit, nil)
+	followTwoYears(t, "--mesh", nil)
 }
 
 func TestATeamRunsAGroupThroughTwoYears(t *testing.T) {
 	need.Soak(t)
-	followTwoYears(t, "--replicated", "0.6.0", released.Commit060, (*operator).workAsATeam)
+	followTwoYears(t, "--replicated", (*operator).workAsATeam)
 }
 
 func TestATeamRunsAMeshThroughTwoYears(t *testing.T) {
 	need.Soak(t)
-	followTwoYears(t, "--mesh", "0.6.0", released.Commit060, (*operator).workAsATeam)
+	followTwoYears(t, "--mesh", (*operator).workAsATeam)
 }
 
-// followTwoYears begins with a cluster of a release. teamwork follows the upgrade, and may be nil.
-func followTwoYears(t *testing.T, kind, version, commit string, teamwork func(*operator)) {
+// followTwoYears begins with a cluster of the last release. teamwork follows the upgrade, and may
+// be nil.
+func followTwoYears(t *testing.T, kind string, teamwork func(*operator)) {
 	need.Slow(t)
-	old := released.Binary(t, commit)
+	old := released.Binary(t)
 	o, entered := newOperator(t, kind)
 	if !entered {
 		return
 	}
-	o.installByHand(version, old)
+	o.installRelease(old)
 	o.shell(o.at("mq1") + "hopwire send ledger from-the-first-day")
-	o.prints("hopwire deploy prod", "created prod/shared.*, 0 restarted")
 	o.prints("hopwire deploy prod", unchanged)
 	o.section("Upgrade")
-	o.prints(asAdmin+"hopwire status --json", `"version": "0.9.0`)
-	o.prints("hopwire deploy --package hopwire_0.9.0_amd64.deb prod", unchanged)
+	o.prints(asAdmin+"hopwire status --json", `"version": "`+server.Version)
+	o.prints("hopwire deploy --package hopwire_"+server.Version+"_amd64.deb prod", unchanged)
 	if teamwork != nil {
 		teamwork(o)
 	}
@@ -102,19 +91,12 @@ func (o *operator) at(host string) string {
 	return asApplication + "HOPWIRE_BROKER_URL=ssl://" + host + ":61617; "
 }
 
-// installByHand sets up a cluster with a release, without hopwire deploy. The directory is left as
-// 0.5.0 wrote it: without the shared folder and the administrator's script.
-func (o *operator) installByHand(version, executable string) {
+// installRelease sets up a cluster with the last release's own init and deploy.
+func (o *operator) installRelease(executable string) {
 	o.shell(fmt.Sprintf("install -D %q /mnt/old/hopwire", executable))
-	o.buildPackage(version, "/mnt/old/hopwire")
-	o.shell("/mnt/old/hopwire init " + o.kind + ` --hosts mq1,mq2,mq3 prod
-		rm -rf prod/shared prod/admin/shared.sha256 prod/admin/env.sh
-		package=hopwire_` + version + `_amd64.deb
-		for host in mq1 mq2 mq3; do
-			tar -c $package prod/$host | ssh $host "tar -x && sudo dpkg -i *.deb &&
-				sudo install -o hopwire -m 600 prod/$host/conf/* /etc/hopwire/ &&
-				sudo systemctl enable --now hopwire"
-		done`)
+	o.buildPackage(released.Version, "/mnt/old/hopwire")
+	o.shell("/mnt/old/hopwire init " + o.kind + " --hosts mq1,mq2,mq3 prod")
+	o.shell("/mnt/old/hopwire deploy --package hopwire_" + released.Version + "_amd64.deb prod")
 	o.await("ssh mq3 sudo hopwire health", "is healthy")
 }
 

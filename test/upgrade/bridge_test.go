@@ -89,35 +89,34 @@ func (x *traffic) loseConfirmations(f *flow) {
 }
 
 func TestQueuesAndDurableSubscribersGetEachMessageOnceAcrossVersions(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		inBothRoles(t, r, func(t *testing.T, p *pair) {
-			x := startTraffic(p)
+	t.Parallel()
+	inBothRoles(t, settings{}, func(t *testing.T, p *pair) {
+		x := startTraffic(p)
+		x.check()
+
+		for _, f := range x.flows {
+			t.Log("the link loses the confirmations of", f.name)
+			x.loseConfirmations(f)
 			x.check()
+		}
 
-			for _, f := range x.flows {
-				t.Log("the link loses the confirmations of", f.name)
-				x.loseConfirmations(f)
-				x.check()
-			}
-
-			for _, b := range p.both() {
-				t.Log("the consumers are away, and a kill hits the", b.Name())
-				x.disconnectConsumers()
-				x.send()
-				b.Kill9()
-				b.Restart()
-				x.connectConsumers()
-				x.check()
-			}
-
-			t.Log("the release is upgraded while both brokers have a backlog")
+		for _, b := range p.both() {
+			t.Log("the consumers are away, and a kill hits the", b.Name())
 			x.disconnectConsumers()
-			p.cut()
 			x.send()
-			p.upgrade()
-			p.heal()
+			b.Kill9()
+			b.Restart()
 			x.connectConsumers()
 			x.check()
-		})
+		}
+
+		t.Log("the release is upgraded while both brokers have a backlog")
+		x.disconnectConsumers()
+		p.cut()
+		x.send()
+		p.upgrade()
+		p.heal()
+		x.connectConsumers()
+		x.check()
 	})
 }

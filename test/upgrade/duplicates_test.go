@@ -6,56 +6,50 @@ import (
 	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/must"
-	"hopwire/test/kit/need"
 )
 
 func TestBothVersionsRecogniseEachOthersApplicationIDs(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.duplicateWindow {
-			need.NotApplicable(t, "this release has no duplicateWindow")
-		}
-		r.attributes = `roamingClients="true"`
-		r.policy = `<policyEntry queue="orders" duplicateWindow="3600000"/>`
-		p := startPair(t, r, true)
-		sendWithIDs(t, p.released, "old")
-		sendWithIDs(t, p.current, "new")
-		repeatAll := func(when string) {
-			for _, b := range p.both() {
-				sendWithIDs(t, b, "old", "new")
-				if n, dead := b.Queue("orders").Size, b.Queue("ActiveMQ.DLQ").Size; n != 1 || dead > 0 {
-					t.Errorf("%s, %s has %d messages and %d dead letters, want 1 and 0", when, b.Name(), n, dead)
-				}
+	t.Parallel()
+	with := roaming
+	with.policy = `<policyEntry queue="orders" duplicateWindow="3600000"/>`
+	p := startPair(t, with, true)
+	sendWithIDs(t, p.released, "old")
+	sendWithIDs(t, p.current, "new")
+	repeatAll := func(when string) {
+		for _, b := range p.both() {
+			sendWithIDs(t, b, "old", "new")
+			if n, dead := b.Queue("orders").Size, b.Queue("ActiveMQ.DLQ").Size; n != 1 || dead > 0 {
+				t.Errorf("%s, %s has %d messages and %d dead letters, want 1 and 0", when, b.Name(), n, dead)
 			}
 		}
-		repeatAll("over the link")
+	}
+	repeatAll("over the link")
 
-		p.upgrade()
-		p.current.Stop()
-		r.install(t, p.current)
-		p.current.Restart()
-		p.awaitLink()
-		repeatAll("after each version has opened the other's store")
+	p.upgrade()
+	p.current.Stop()
+	installRelease(t, p.current)
+	p.current.Restart()
+	p.awaitLink()
+	repeatAll("after each version has opened the other's store")
 
-		// Without a fingerprint, the id may have been stored for this very forward, so that is marked.
-		session, leave := connect(t, p.released.URL())
-		defer leave()
-		ctx, orders := deadline(t), client.Queue("orders")
-		consumer := must.Get(session.Consumer(ctx, orders))(t)
-		producer := must.Get(session.Producer(ctx, orders))(t)
-		for seen := 0; seen < 2; {
-			m := must.Get(consumer.Receive(ctx))(t)
-			if text, _ := m.Text(); text != "order old" {
-				continue
-			}
-			seen++
-			if seen == 1 {
-				must.OK(t, producer.Send(ctx, m))
-			} else if m.Redelivered() == r.fingerprints {
-				t.Errorf("a forward of an id that the release has stored has the redelivered flag %v",
-					m.Redelivered())
-			}
+	// The stored fingerprint shows that a consumer's forward of the message is no repeat.
+	session, leave := connect(t, p.released.URL())
+	defer leave()
+	ctx, orders := deadline(t), client.Queue("orders")
+	consumer := must.Get(session.Consumer(ctx, orders))(t)
+	producer := must.Get(session.Producer(ctx, orders))(t)
+	for seen := 0; seen < 2; {
+		m := must.Get(consumer.Receive(ctx))(t)
+		if text, _ := m.Text(); text != "order old" {
+			continue
 		}
-	})
+		seen++
+		if seen == 1 {
+			must.OK(t, producer.Send(ctx, m))
+		} else if m.Redelivered() {
+			t.Error("a forward of an id that the release has stored has the redelivered flag")
+		}
+	}
 }
 
 func sendWithIDs(t *testing.T, b *broker.Broker, ids ...string) {

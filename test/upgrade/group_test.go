@@ -18,7 +18,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
 	"hopwire/test/kit/must"
-	"hopwire/test/kit/need"
+	"hopwire/test/kit/released"
 	"hopwire/test/kit/wait"
 )
 
@@ -29,14 +29,14 @@ type group struct {
 	versions map[string]string // that the members must report, by their addresses
 }
 
-func startGroup(t *testing.T, r release) *group {
+func startGroup(t *testing.T) *group {
 	g := &group{t: t, versions: map[string]string{}}
 	g.Group = membership.New(t, membership.Options{
 		Broker: broker.Options{Policy: `<policyEntry queue="&gt;" maxBrowsePageSize="0"/>`}})
 	for _, b := range g.Members {
-		r.install(t, b)
+		installRelease(t, b)
 		b.Launch()
-		g.versions[b.Member()] = r.version
+		g.versions[b.Member()] = released.Version
 	}
 	return g
 }
@@ -59,6 +59,15 @@ func (g *group) master() (master *broker.Broker) {
 func (g *group) promote(b *broker.Broker) {
 	g.t.Helper()
 	g.Promote(b)
+	g.master()
+}
+
+func (g *group) downgrade(b *broker.Broker) {
+	g.t.Helper()
+	b.Stop()
+	installRelease(g.t, b)
+	b.Launch()
+	g.versions[b.Member()] = released.Version
 	g.master()
 }
 
@@ -107,44 +116,42 @@ func (s *stream) advance(t *testing.T) {
 	})
 }
 
-func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.replication {
-			need.NotApplicable(t, "the release has no replicated store")
-		}
-		g := startGroup(t, r)
-		g.promote(g.Members[2])
-		kept := &stream{name: "kept"} // is read only at the end
-		stopKept := kept.load(t, g.URL())
-		consumed := &stream{name: "consumed"}
-		stopConsumed := consumed.load(t, g.URL())
-		consumed.receive(t, g.URL(), client.Queue(consumed.name))
+func TestAGroupIsUpgradedMemberByMemberUnderLoadAndCanGoBack(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t)
+	g.promote(g.Members[2])
+	kept := &stream{name: "kept"} // is read only at the end
+	stopKept := kept.load(t, g.URL())
+	consumed := &stream{name: "consumed"}
+	stopConsumed := consumed.load(t, g.URL())
+	consumed.receive(t, g.URL(), client.Queue(consumed.name))
 
-		for _, step := range []func(){
-			func() { g.upgrade(g.Members[0]) },
-			func() { g.askOldMaster(g.Members[0], r) },
-			// A master can change at any time, so old members must be able to follow a new one,
-			// and to take over what it has written.
-			func() { g.promote(g.Members[0]) },
-			g.passLargeMessage,
-			func() { g.upgrade(g.Members[1]) },
-			func() { g.upgrade(g.Members[2]) },
-		} {
-			kept.advance(t)
-			consumed.advance(t)
-			step()
-		}
+	for _, step := range []func(){
+		func() { g.upgrade(g.Members[0]) },
+		func() { g.askOldMaster(g.Members[0]) },
+		// A master can change at any time, so old members must be able to follow a new one,
+		// and to take over what it has written.
+		func() { g.promote(g.Members[0]) },
+		g.passLargeMessage,
+		func() { g.upgrade(g.Members[1]) },
+		func() { g.upgrade(g.Members[2]) },
+		func() { g.downgrade(g.Members[1]) },
+		func() { g.promote(g.Members[1]) },
+	} {
 		kept.advance(t)
-		stopKept()
-		stopConsumed()
+		consumed.advance(t)
+		step()
+	}
+	kept.advance(t)
+	stopKept()
+	stopConsumed()
 
-		// A message whose acknowledgement was under way at a hand-over may come again.
-		if lost, _ := consumed.audit(t); len(lost) > 0 {
-			t.Errorf("the consumer never got %v", lost)
-		}
-		g.browse(kept)
-		kept.expectEachOnce(t)
-	})
+	// A message whose acknowledgement was under way at a hand-over may come again.
+	if lost, _ := consumed.audit(t); len(lost) > 0 {
+		t.Errorf("the consumer never got %v", lost)
+	}
+	g.browse(kept)
+	kept.expectEachOnce(t)
 }
 
 // passLargeMessage has the master replicate a message in several steps, and then reads it from the
@@ -202,13 +209,10 @@ func browse(ctx context.Context, url, queue string) (bodies []string, err error)
 	}
 }
 
-// askOldMaster checks that an upgraded slave shows its master's findings, or says why it cannot.
-func (g *group) askOldMaster(slave *broker.Broker, r release) {
+// askOldMaster checks that an upgraded slave shows its master's findings.
+func (g *group) askOldMaster(slave *broker.Broker) {
 	g.t.Helper()
-	want := "which it cannot ask: it runs version " + r.version
-	if r.answersSlaves {
-		want = "queue://kept" // it has no consumer
-	}
+	const want = "queue://kept" // it has no consumer
 	wait.For(g.t, wait.Timeout, "an explanation with "+want, func() (string, bool) {
 		g.promote(g.Members[2])
 		out, err := broker.Command(g.t, "explain", "--data-dir", slave.Dir()).CombinedOutput()

@@ -13,60 +13,50 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/must"
-	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
 
 func TestARollingUpgradeOfATriangleLosesAndDoublesNoGroupedMessage(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.roaming {
-			need.NotApplicable(t, "this release has no roamingClients")
-		}
-		r.attributes = `roamingClients="true"`
-		brokers := startTriangle(t, r)
-		// The first queue has workers all the time, and the second only after the last upgrade.
-		flowing := &stream{name: "flowing"}
-		backlog := &stream{name: "backlog"}
-		for i, b := range brokers {
-			others := slices.Delete(slices.Clone(brokers), i, i+1)
-			leaveFirst := flowing.work(t, b)
-			backlog.sendGroups(t, brokers)()
-			flowing.sendGroups(t, brokers)()
-			flowing.expectAllOnce(t)
+	t.Parallel()
+	brokers := startTriangle(t, roaming)
+	// The first queue has workers all the time, and the second only after the last upgrade.
+	flowing := &stream{name: "flowing"}
+	backlog := &stream{name: "backlog"}
+	for i, b := range brokers {
+		others := slices.Delete(slices.Clone(brokers), i, i+1)
+		leaveFirst := flowing.work(t, b)
+		backlog.sendGroups(t, brokers)()
+		flowing.sendGroups(t, brokers)()
+		flowing.expectAllOnce(t)
 
-			t.Logf("%s is upgraded, and its groups move", b.Name())
-			leaveSecond := flowing.work(t, others[0])
-			stop := flowing.sendGroups(t, others)
-			leaveFirst()
-			installThisTree(b)
-			b.Restart()
-			awaitTriangle(t, brokers)
-			stop()
-			flowing.expectAllOnce(t)
-			leaveSecond()
+		t.Logf("%s is upgraded, and its groups move", b.Name())
+		leaveSecond := flowing.work(t, others[0])
+		stop := flowing.sendGroups(t, others)
+		leaveFirst()
+		installThisTree(b)
+		b.Restart()
+		awaitTriangle(t, brokers)
+		stop()
+		flowing.expectAllOnce(t)
+		leaveSecond()
+	}
+	for _, s := range []*stream{flowing, backlog} {
+		for _, b := range brokers {
+			s.work(t, b)
 		}
-		for _, s := range []*stream{flowing, backlog} {
-			for _, b := range brokers {
-				s.work(t, b)
-			}
-			s.sendGroups(t, brokers)()
-			s.expectAllOnce(t)
-		}
-	})
+		s.sendGroups(t, brokers)()
+		s.expectAllOnce(t)
+	}
 }
 
 func TestAGroupKeepsItsOrderWhenItsConsumerLeavesABrokerOfAnotherVersion(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.roaming {
-			need.NotApplicable(t, "this release is older than 0.5.0")
-		}
-		brokers := startTriangle(t, r)
-		installThisTree(brokers[0])
-		brokers[0].Restart()
-		awaitTriangle(t, brokers)
-		moveGroup(t, "from-new", brokers[0], brokers[1])
-		moveGroup(t, "from-old", brokers[1], brokers[0])
-	})
+	t.Parallel()
+	brokers := startTriangle(t, settings{})
+	installThisTree(brokers[0])
+	brokers[0].Restart()
+	awaitTriangle(t, brokers)
+	moveGroup(t, "from-new", brokers[0], brokers[1])
+	moveGroup(t, "from-old", brokers[1], brokers[0])
 }
 
 // moveGroup leaves a group's first messages on one broker, and then consumes it on its producer's.
@@ -105,10 +95,10 @@ func moveGroup(t *testing.T, name string, home, away *broker.Broker) {
 	}
 }
 
-func startTriangle(t *testing.T, r release) (brokers []*broker.Broker) {
+func startTriangle(t *testing.T, with settings) (brokers []*broker.Broker) {
 	var connectors []broker.Connector
 	for _, name := range []string{"a", "b", "c"} {
-		b := newBroker(t, r, name, connectors...)
+		b := newBroker(t, with, name, connectors...)
 		b.Restart()
 		brokers = append(brokers, b)
 		connectors = append(connectors, broker.Connector{Name: "to-" + name, Attributes: `duplex="true"`,
@@ -142,7 +132,7 @@ func (s *stream) work(t *testing.T, b *broker.Broker) (leave func()) {
 }
 
 // sendGroups sends grouped messages to the brokers in turn: at least a batch to each, and then more
-// until stop is called. Their order is not judged, since it needs this version on every broker.
+// until stop is called. Their order is not judged.
 func (s *stream) sendGroups(t *testing.T, brokers []*broker.Broker) (stop func()) {
 	t.Helper()
 	const groups = 7

@@ -10,7 +10,6 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/mqttraw"
 	"hopwire/test/kit/must"
-	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
 
@@ -91,51 +90,33 @@ func (s *stream) collect(t *testing.T, c *mqttraw.Client) {
 	<-ended // the connection has a deadline
 }
 
-// withDevices runs a test on the pairs whose brokers share the state of MQTT.
-func withDevices(t *testing.T, test func(*testing.T, *pair)) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.devices {
-			need.NotApplicable(t, "the release shares no state of MQTT with its peers")
-		}
-		inBothRoles(t, r, test)
-	})
-}
-
 func TestAnOfflineSessionGetsWhatWasPublishedOnTheOtherVersion(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.mqtt {
-			need.NotApplicable(t, "the release has no MQTT")
+	t.Parallel()
+	inBothRoles(t, settings{}, func(t *testing.T, p *pair) {
+		for _, home := range p.both() {
+			peer := p.peerOf(home)
+			s := &stream{name: "to-" + home.Name()}
+			subscribe(t, home, s.name, s.name).Leave()
+			p.awaitSubscription(peer, s.name)
+			s.publish(t, peer)
+			p.cut()
+			s.publish(t, peer)
+			home.Restart()
+			p.heal()
+			s.collect(t, resume(t, home, s.name))
+			s.expectEachOnce(t)
 		}
-		inBothRoles(t, r, func(t *testing.T, p *pair) {
-			for _, home := range p.both() {
-				peer := p.peerOf(home)
-				s := &stream{name: "to-" + home.Name()}
-				subscribe(t, home, s.name, s.name).Leave()
-				p.awaitSubscription(peer, s.name)
-				s.publish(t, peer)
-				p.cut()
-				s.publish(t, peer)
-				home.Restart()
-				p.heal()
-				s.collect(t, resume(t, home, s.name))
-				s.expectEachOnce(t)
-			}
-		})
 	})
 }
 
 func TestASessionFollowsItsDeviceBetweenVersions(t *testing.T) {
-	withDevices(t, moveBetweenVersions)
+	t.Parallel()
+	inBothRoles(t, settings{}, moveBetweenVersions)
 }
 
 func TestASessionFollowsItsDeviceBetweenVersionsWithRoamingClients(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.roaming {
-			need.NotApplicable(t, "this release has no roamingClients")
-		}
-		r.attributes = `roamingClients="true"`
-		inBothRoles(t, r, moveBetweenVersions)
-	})
+	t.Parallel()
+	inBothRoles(t, roaming, moveBetweenVersions)
 }
 
 func moveBetweenVersions(t *testing.T, p *pair) {
@@ -201,7 +182,8 @@ func awaitRetained(t *testing.T, b *broker.Broker, topic, want string) {
 }
 
 func TestBothVersionsHaveTheSameRetainedMessages(t *testing.T) {
-	withDevices(t, func(t *testing.T, p *pair) {
+	t.Parallel()
+	inBothRoles(t, settings{}, func(t *testing.T, p *pair) {
 		for _, from := range p.both() {
 			to := p.peerOf(from)
 			topic := "state/" + from.Name()
@@ -223,7 +205,8 @@ func TestBothVersionsHaveTheSameRetainedMessages(t *testing.T) {
 }
 
 func TestASharedSubscriptionIsOneGroupAcrossVersions(t *testing.T) {
-	withDevices(t, func(t *testing.T, p *pair) {
+	t.Parallel()
+	inBothRoles(t, settings{}, func(t *testing.T, p *pair) {
 		for _, from := range p.both() {
 			to := p.peerOf(from)
 			s := &stream{name: "jobs-" + from.Name()}

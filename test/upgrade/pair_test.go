@@ -2,8 +2,8 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -26,15 +26,15 @@ type pair struct {
 }
 
 // inBothRoles runs a test with the release at each end of the bridge.
-func inBothRoles(t *testing.T, r release, test func(*testing.T, *pair)) {
-	t.Run("the release dials", func(t *testing.T) { test(t, startPair(t, r, true)) })
-	t.Run("this tree dials", func(t *testing.T) { test(t, startPair(t, r, false)) })
+func inBothRoles(t *testing.T, with settings, test func(*testing.T, *pair)) {
+	t.Run("the release dials", func(t *testing.T) { test(t, startPair(t, with, true)) })
+	t.Run("this tree dials", func(t *testing.T) { test(t, startPair(t, with, false)) })
 }
 
-func startPair(t *testing.T, r release, releaseDials bool) *pair {
-	p := &pair{t: t, acceptor: newBroker(t, r, "acceptor")}
+func startPair(t *testing.T, with settings, releaseDials bool) *pair {
+	p := &pair{t: t, acceptor: newBroker(t, with, "acceptor")}
 	p.link = proxy.Start(t, p.acceptor.Addr())
-	p.dialer = newBroker(t, r, "dialer", broker.Connector{Name: "link", Attributes: `duplex="true"`,
+	p.dialer = newBroker(t, with, "dialer", broker.Connector{Name: "link", Attributes: `duplex="true"`,
 		URI: "static:(" + p.link.URL() + ")?initialReconnectDelay=50&maxReconnectDelay=200"})
 	p.released = p.acceptor
 	if releaseDials {
@@ -51,15 +51,12 @@ func startPair(t *testing.T, r release, releaseDials bool) *pair {
 	return p
 }
 
-// newBroker returns a broker of a release, which does not run yet.
-func newBroker(t *testing.T, r release, name string, bridges ...broker.Connector) *broker.Broker {
-	o := broker.Options{Name: name, Persistent: true, Connectors: bridges, Attributes: r.attributes,
-		Policy: r.policy}
-	if r.mqtt {
-		o.Protocols = []string{"mqtt"}
-	}
+// newBroker returns a broker of the release, which does not run yet.
+func newBroker(t *testing.T, with settings, name string, links ...broker.Connector) *broker.Broker {
+	o := broker.Options{Name: name, Persistent: true, Connectors: links, Attributes: with.attributes,
+		Policy: with.policy, Protocols: []string{"mqtt"}}
 	b := broker.New(t, broker.Hopwire, o)
-	r.install(t, b)
+	installRelease(t, b)
 	return b
 }
 
@@ -98,12 +95,10 @@ func statusOf(ctx context.Context, b *broker.Broker) (*manage.Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(found) > 0 {
-		return found[0].Status(ctx)
+	if len(found) == 0 {
+		return nil, errors.New("no broker runs in " + b.Dir())
 	}
-	// If the store's path is too long for a socket, 0.1.0 leaves no link to its socket there.
-	socket := fmt.Sprintf("%s/hopwire-%d/%s.%d.sock", os.TempDir(), os.Getuid(), b.Name(), b.PID())
-	return control.Dial(b.Name(), socket).Status(ctx)
+	return found[0].Status(ctx)
 }
 
 func linked(s *manage.Status) bool {

@@ -5,36 +5,30 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/kit/need"
 )
 
 func TestADurableSubscriberRoamsAcrossVersionsAndThroughAnUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.roaming {
-			need.NotApplicable(t, "this release has no roamingClients")
-		}
-		r.attributes = `roamingClients="true"`
-		inBothRoles(t, r, func(t *testing.T, p *pair) {
-			s, topic := &stream{name: "prices"}, client.Topic("prices")
-			s.receive(t, p.released.URL(), topic)()
-			p.awaitSubscription(p.current, s.name)
-			visit := func(b *broker.Broker) {
-				s.send(t, p.current.URL(), topic)
-				leave := s.receive(t, b.URL(), topic)
-				s.expectEachOnce(t)
-				leave()
-			}
-			visit(p.current)
-			visit(p.released)
-
-			t.Log("the release is upgraded in the middle of a move from it")
+	t.Parallel()
+	inBothRoles(t, roaming, func(t *testing.T, p *pair) {
+		s, topic := &stream{name: "prices"}, client.Topic("prices")
+		s.receive(t, p.released.URL(), topic)()
+		p.awaitSubscription(p.current, s.name)
+		visit := func(b *broker.Broker) {
 			s.send(t, p.current.URL(), topic)
-			leave := s.receive(t, p.current.URL(), topic)
-			p.upgrade()
-			p.awaitLink()
+			leave := s.receive(t, b.URL(), topic)
 			s.expectEachOnce(t)
 			leave()
-			visit(p.released)
-		})
+		}
+		visit(p.current)
+		visit(p.released)
+
+		t.Log("the release is upgraded in the middle of a move from it")
+		s.send(t, p.current.URL(), topic)
+		leave := s.receive(t, p.current.URL(), topic)
+		p.upgrade()
+		p.awaitLink()
+		s.expectEachOnce(t)
+		leave()
+		visit(p.released)
 	})
 }

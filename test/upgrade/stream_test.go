@@ -113,7 +113,7 @@ func (s *stream) receive(t *testing.T, url string, from *client.Destination) (le
 // A store that is set back lacks the messages since then, and has the consumed ones again.
 func TestTheLedgerNoticesLostAndDoubledMessages(t *testing.T) {
 	t.Parallel()
-	b := newBroker(t, releases[0], "a")
+	b := newBroker(t, settings{}, "a")
 	data := filepath.Join(b.Dir(), "data")
 	s := &stream{name: "orders"}
 	queue := client.Queue(s.name)

@@ -18,7 +18,6 @@ import (
 func TestDurableBacklogsUnderATTLSurviveARollingUpgradeAndTheWayBack(t *testing.T) {
 	need.Soak(t)
 	t.Parallel()
-	last := releases[0]
 	start := func(name string, peerURLs ...string) *broker.Broker {
 		o := broker.Options{Name: name, Persistent: true}
 		for i, url := range peerURLs {
@@ -27,7 +26,7 @@ func TestDurableBacklogsUnderATTLSurviveARollingUpgradeAndTheWayBack(t *testing.
 				Attributes: `duplex="true" networkTTL="3"`})
 		}
 		b := broker.New(t, broker.Hopwire, o)
-		last.install(t, b)
+		installRelease(t, b)
 		b.Restart()
 		return b
 	}
@@ -44,7 +43,7 @@ func TestDurableBacklogsUnderATTLSurviveARollingUpgradeAndTheWayBack(t *testing.
 	atA, _ := subscribe()
 	atA.Consumer("queue://TOLD") // a marker: b learns of it after the subscription
 	b.WaitConsumers("TOLD", 1, wait.Timeout)
-	k := start("k", g.URL(), h.URL()) // The last release would let its detour suppress h's link.
+	k := start("k", g.URL(), h.URL())
 	must.OK(t, atA.Close())
 	link.Cut()
 
@@ -66,7 +65,7 @@ func TestDurableBacklogsUnderATTLSurviveARollingUpgradeAndTheWayBack(t *testing.
 	for _, x := range all {
 		publish()
 		x.Stop()
-		last.install(t, x)
+		installRelease(t, x)
 		x.Restart()
 	}
 	publish()

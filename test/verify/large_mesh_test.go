@@ -26,7 +26,7 @@ type largeMesh struct {
 // the last release.
 func newLargeMesh(t *testing.T, size int) *largeMesh {
 	m := &largeMesh{site: newSite(t), links: map[*node][]*proxy.Proxy{}}
-	binary := released.Binary(t, released.LastCommit)
+	binary := released.Binary(t)
 	for i := range size {
 		o := broker.Options{Name: fmt.Sprint("b", i), Attributes: roaming}
 		var dialled []*proxy.Proxy

@@ -16,7 +16,7 @@ runs:
           /go/pkg/mod
           ~/.cache/go-build
           ~/.cache/hopwire
-        key: ${{ hashFiles('**/go.sum', '**/pom.xml', 'scripts/deps.sh', 'test/upgrade/release_test.go') }}
+        key: ${{ hashFiles('**/go.sum', '**/pom.xml', 'scripts/deps.sh', 'test/kit/released/released.go') }}
     # In a container the checkout belongs to another user, and git would refuse it.
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       shell: bash

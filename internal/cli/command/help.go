@@ -349,12 +349,12 @@ Each deployment has a number, and the hosts keep the last ten. If the hosts have
 has not seen, the command refuses to overwrite it. A DIR of Hopwire 0.6.0 gets a warning instead.
 
     hopwire deploy --dry-run prod
-    hopwire deploy --skip mq2 prod                         while mq2 is down
-    hopwire deploy --package hopwire_0.9.0_amd64.deb prod  install, upgrade or downgrade
-    hopwire deploy --history prod                          who has deployed what, and when
-    hopwire deploy --rollback prod                         return to the previous deployment
-    hopwire deploy --fetch prod                            take over a colleague's change
-    hopwire deploy --from mq1 prod                         rebuild a lost directory
+    hopwire deploy --skip mq2 prod                          while mq2 is down
+    hopwire deploy --package hopwire_0.10.0_amd64.deb prod  install, upgrade or downgrade
+    hopwire deploy --history prod                           who has deployed what, and when
+    hopwire deploy --rollback prod                          return to the previous deployment
+    hopwire deploy --fetch prod                             take over a colleague's change
+    hopwire deploy --from mq1 prod                          rebuild a lost directory
 
 "ssh HOST" must log in with a key, as root or as a user who may use sudo without a password. A
 second run changes nothing, and an interrupted run can be repeated. docs/operating/deploy.md is the

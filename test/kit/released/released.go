@@ -1,4 +1,4 @@
-// Package released builds the executables of earlier releases from the repository's history.
+// Package released builds the executable of the last release from the repository's history.
 package released
 
 import (
@@ -12,32 +12,26 @@ import (
 	"hopwire/test/kit/need"
 )
 
-// The last release, and the one before it.
+// The last release, which is the only one that this tree promises to run beside.
 const (
-	LastVersion = "0.8.0"
-	LastCommit  = "7a44ae854b8023cec15d0239e2cb11a3a7eac293"
-
-	PreviousVersion = "0.7.0"
-	PreviousCommit  = "f616abbc1b9b11f077c5243064cb00cf346f812c"
+	Version = "0.9.0"
+	Commit  = "1128511af792121da9a15c644775c6694007905f"
 )
 
-// Commit060 is release 0.6.0, the last without deployment records and without --all-brokers.
-const Commit060 = "af603d9d1428c67c5845feae9091769a5c172969"
-
-// building keeps parallel tests from building the same release.
+// building keeps parallel tests from building the release twice.
 var building sync.Mutex
 
-// Binary returns a commit's executable, and builds it if the cache lacks it.
-func Binary(t *testing.T, commit string) string {
+// Binary returns the release's executable, and builds it if the cache lacks it.
+func Binary(t *testing.T) string {
 	t.Helper()
 	building.Lock()
 	defer building.Unlock()
-	dir := filepath.Join(need.Cache(), "releases", commit)
+	dir := filepath.Join(need.Cache(), "releases", Commit)
 	binary := filepath.Join(dir, "hopwire")
 	if _, err := os.Stat(binary); err == nil {
 		return binary
 	}
-	clone := need.Commit(t, commit)
+	clone := need.Commit(t, Commit)
 
 	// Another process may be building too, so the finished file is renamed into place.
 	must.OK(t, os.MkdirAll(dir, 0o755))
@@ -45,11 +39,11 @@ func Binary(t *testing.T, commit string) string {
 	must.OK(t, err)
 	defer os.RemoveAll(source)
 	archive := filepath.Join(source, "source.tar")
-	run(t, clone, "git", "archive", "--output", archive, commit)
+	run(t, clone, "git", "archive", "--output", archive, Commit)
 	run(t, source, "tar", "-xf", archive)
 	// With the flags of `make build`, every unchanged package comes from Go's build cache.
 	run(t, source, "env", "CGO_ENABLED=0", "GOWORK=off", "go", "build", "-trimpath", "-buildvcs=false",
-		"-ldflags=-X hopwire/internal/cli.releaseCommit="+commit, "-o", "bin/", "./cmd/hopwire")
+		"-ldflags=-X hopwire/internal/cli.releaseCommit="+Commit, "-o", "bin/", "./cmd/hopwire")
 	must.OK(t, os.Rename(filepath.Join(source, "bin", "hopwire"), binary))
 	return binary
 }
