@@ -8,7 +8,7 @@ import (
 	"hopwire/openwire"
 )
 
-// ErrCannotWatch means that the broker has no watchers: it is ActiveMQ or an older Hopwire.
+// ErrCannotWatch means that the broker has no watchers: it is ActiveMQ.
 var ErrCannotWatch = errors.New("the broker cannot show messages without delivering them")
 
 // A broker offers watchers by watchProperty in its hello. A watcher is a browser whose destination

@@ -20,10 +20,7 @@ groups:
           description: "hopwire health says what is wrong."
 
       - alert: HopwireNeedsAttention
-        # The second line is for brokers before 0.6.0.
-        expr: >
-          sum without (severity) (hopwire_findings_by_reason{severity!="notice"}) > 0
-          or on (instance) sum without (severity) (hopwire_findings{severity!="notice"}) > 0
+        expr: sum without (severity) (hopwire_findings_by_reason{severity!="notice"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

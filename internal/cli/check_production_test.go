@@ -134,7 +134,7 @@ func TestTheChecklistReadsTheLoginModules(t *testing.T) {
 		{users, "x7Kq2mZp", ""},
 		{users, "admin", "login"},
 		{users, `"x7Kq2mZp"`, "findings"},
-		{users, `'x7Kq2mZp'`, ""}, // a risk that 0.5.0 passed
+		{users, `'x7Kq2mZp'`, ""}, // a risk that only --strict fails
 		{users + jaas + "GuestLoginModule sufficient;", "x7Kq2mZp", "login"},
 		{ldap + `"ldaps://a ldap://b";`, "", "encryption"},
 		{ldap + `"ldap://b" connectionProtocol=ssl;`, "", ""},

@@ -11,7 +11,6 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
 	"hopwire/internal/cli/target"
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -41,30 +40,20 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 	return errors.Join(err, missing)
 }
 
-// fetchAttention also answers for a broker that waits to start, or whose version has no such list.
+// fetchAttention also answers for a broker that waits to start.
 func fetchAttention(ctx context.Context, a *target.Broker, local bool,
 ) (*operate.NetworkAttention, error) {
 	if !a.IsStarting() {
-		x, err := a.Attention(ctx, operate.AttentionQuery{Local: local})
-		if !errors.Is(err, errors.ErrUnsupported) {
-			return x, err
-		}
+		return a.Attention(ctx, operate.AttentionQuery{Local: local})
 	}
 	s, err := a.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if a.IsStarting() && s.Waits != "" {
+	if s.Waits != "" {
 		return target.SlaveAttention(ctx, a, s, local), nil
 	}
-	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}
-	x.Add(operate.FindingsOf(s)...)
-	if s.Waits == "" {
-		x.Add(operate.Finding{Severity: manage.Notice, Broker: s.Broker, Part: "broker",
-			Text: "version " + s.Version + " does not say which destinations need attention",
-			Fix:  "see hopwire status, and hopwire explain DESTINATION"})
-	}
-	return x, nil
+	return a.Attention(ctx, operate.AttentionQuery{Local: local}) // it has started meanwhile
 }
 
 // maxNamedBrokers limits the brokers that a line names.

@@ -32,7 +32,7 @@ type located struct {
 }
 
 // locate asks the networks of the local brokers, first those of the brokers that have explanations.
-// It leaves out a broker that fails, such as an older version: its own explanation stands.
+// It leaves out a broker that fails: its own explanation stands.
 func (c *explainCommand) locate(ctx context.Context, brokers []*target.Broker,
 	found []*manage.Explanation) (l located) {
 	ctx, cancel := target.ForAddition(ctx)

@@ -37,12 +37,17 @@ func TestEachCommandInAFixPassesTheParser(t *testing.T) {
 	for _, group := range message.ReasonGroups() {
 		for _, r := range group.Texts {
 			texts = append(texts, r.Fix)
+			for _, command := range r.Reason.Commands() {
+				if !strings.Contains(r.Fix, command) {
+					t.Errorf("the fix of %s lacks its command %q", r.Reason, command)
+				}
+			}
 		}
 	}
 	for _, pattern := range []string{"manage/operate/*", "manage/history/lapse*", "broker/inspect/*",
 		"broker/network/groups/explain*", "server/attention*", "server/explain*", "server/peers*"} {
 		for _, path := range must.Get(filepath.Glob("../" + pattern + ".go"))(t) {
-			if strings.HasSuffix(path, "_test.go") || filepath.Base(path) == "released.go" {
+			if strings.HasSuffix(path, "_test.go") {
 				continue
 			}
 			file := must.Get(parser.ParseFile(token.NewFileSet(), path, nil, 0))(t)

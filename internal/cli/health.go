@@ -198,19 +198,12 @@ func fetchHealth(ctx context.Context, a *target.Broker) (*healthReport, error) {
 // for anything else, such as a database that it cannot reach, could not take over. A member of
 // a replicated store knows its master itself.
 func slaveOf(slave, master *manage.Status) bool {
-	if !operate.WaitsForMaster(slave) || master.Waits != "" || slave.Group != nil ||
+	if slave.WaitKind != manage.WaitsForMaster || master.Waits != "" || slave.Group != nil ||
 		slave.Database != master.Database {
 		return false
 	}
-	switch {
-	case slave.Database != "":
-		return true
-	case slave.LockedAt != "" && master.LockedAt != "":
-		return slave.LockedAt == master.LockedAt // on two machines, one path may be two directories
-	}
-	// Hopwire 0.2.0 does not report its lock.
-	return slave.Broker == master.Broker && slave.DataFolder != "" &&
-		slave.DataFolder == master.DataFolder
+	// The lock is compared, because on two machines one path may be two directories.
+	return slave.Database != "" || (slave.LockedAt != "" && slave.LockedAt == master.LockedAt)
 }
 
 // probe judges a broker that has answered a ping, as the HTTP probes do: a full store or a bridge

@@ -41,10 +41,6 @@ func TestABrokerThatCannotReachItsDatabaseIsNoSlave(t *testing.T) {
 	for waits, want := range map[state]bool{
 		{manage.WaitsForMaster, "any words"}:          true,
 		{manage.WaitsForDatabase, "waiting as slave"}: false,
-		// Hopwire 0.2.0 reports no kind.
-		{"", "db is in use by m; waiting as slave"}:                    true,
-		{"", "db is unavailable (connection refused); waiting for it"}: false,
-		{"", "the store is being opened"}:                              false,
 	} {
 		slave := &manage.Status{Database: "db", WaitKind: waits.kind, Waits: waits.text}
 		if got := slaveOf(slave, master); got != want {
@@ -62,9 +58,6 @@ func TestOnePathOnTwoMachinesDoesNotMakeAPair(t *testing.T) {
 	}{
 		{manage.Status{Broker: "other", DataFolder: "/mnt/data", LockedAt: "one"}, true},
 		{manage.Status{Broker: "m", DataFolder: "/data", LockedAt: "two"}, false},
-		// Hopwire 0.2.0 reports no lock.
-		{manage.Status{Broker: "m", DataFolder: "/data"}, true},
-		{manage.Status{Broker: "other", DataFolder: "/data"}, false},
 	} {
 		c.slave.WaitKind = manage.WaitsForMaster
 		if got := slaveOf(&c.slave, master); got != c.want {

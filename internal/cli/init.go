@@ -136,12 +136,11 @@ func (c *initCommand) writeLocal(out io.Writer) error {
 	for _, path := range paths {
 		terminal.Fprintln(out, "  hopwire start", shellQuote(path))
 	}
-	printURLs(out, scaffold.GroupURLs())
+	printURL(out, scaffold.GroupURL())
 	terminal.Fprintln(out, "This group is a trial on one machine. For real machines, add --hosts.")
 	return nil
 }
 
-func printURLs(out io.Writer, urls scaffold.URLs) {
-	terminal.Fprintln(out, "Clients connect to", urls.Java)
-	terminal.Fprintln(out, "Go programs and Hopwire's commands use", urls.Go)
+func printURL(out io.Writer, url string) {
+	terminal.Fprintln(out, "Clients connect to", url)
 }

@@ -51,7 +51,7 @@ func (c *initCommand) createCluster(out io.Writer) error {
 	terminal.Fprintln(out, "Then try the brokers:")
 	terminal.Fprintf(out, "  . %s && hopwire verify\n",
 		shellQuote(filepath.Join(applications, "env.sh")))
-	printURLs(out, created.ClientURLs())
+	printURL(out, created.ClientURL())
 	terminal.Fprintf(out, "The console is %s, for the user %s with the password in %s\n",
 		cluster.ConsoleURL(created.Hosts[0]), cluster.ConsoleUser,
 		filepath.Join(c.Dir, cluster.ConsolePasswordFile))
@@ -207,7 +207,7 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer,
 			" become the master."
 	}
 	terminal.Fprintln(out, advice)
-	printURLs(out, existing.ClientURLs())
+	printURL(out, existing.ClientURL())
 	printHowToStart(out, existing)
 	return nil
 }
@@ -241,7 +241,7 @@ func (c *initCommand) removeHosts(ctx context.Context, out io.Writer,
 			" retire.")
 	}
 	printHowToDeploy(out, existing)
-	printURLs(out, existing.ClientURLs())
+	printURL(out, existing.ClientURL())
 	return nil
 }
 

@@ -254,12 +254,12 @@ func TestTheApplicationsOfAGroupKeepItsFirstAliasWhenAHostIsAdded(t *testing.T) 
 	}
 
 	const record = "admin/cluster.properties"
-	released, _, _ := strings.Cut(treeOf(t, dir)[record], "relayClients=") // as 0.5.0 wrote it
-	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released), 0o600))
-	if url := add("127.0.9.5").ClientURLs().Go; !strings.Contains(url, "127.0.9.5") {
+	noRelay, _, _ := strings.Cut(treeOf(t, dir)[record], "relayClients=")
+	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(noRelay), 0o600))
+	if url := add("127.0.9.5").ClientURL(); !strings.Contains(url, "127.0.9.5") {
 		t.Errorf("the URL of a group that does not relay is %s, want all hosts", url)
 	}
-	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released+"entrance=x"), 0o600))
+	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(noRelay+"entrance=x"), 0o600))
 	expect(t, exitUsage, `write one of the aliases`, "init", "--renew", dir)
 }
 
@@ -272,8 +272,8 @@ func TestInitAsksForTheAliasToBeSetUpBeforeTheStepThatDialsIt(t *testing.T) {
 
 func TestAddingAHostKeepsTheOptionsOfTheURLInTheEnvironment(t *testing.T) {
 	t.Parallel()
-	const current = "?nested.connectionTimeout=2000"
-	for _, options := range []string{"", current, current + "&nested.soTimeout=5000"} {
+	const current = "?nested.connectionTimeout=2000&nested.soTimeout=7000"
+	for _, options := range []string{"", current, "?nested.soTimeout=9000&randomize=false"} {
 		dir := newCluster(t, "--mesh", "--hosts", "127.0.9.1,127.0.9.2")
 		const script = "applications/env.sh"
 		old := strings.Replace(treeOf(t, dir)[script], current, options, 1)

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -53,11 +52,10 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
-// fetchMap returns a broker's map. A broker that waits to start, or whose version makes none, is
-// shown with its neighbours.
+// fetchMap returns a broker's map. A broker that waits to start is shown alone.
 func fetchMap(ctx context.Context, a *target.Broker) (*operate.Map, error) {
-	if m, err := a.Map(ctx); !a.IsStarting() && !errors.Is(err, errors.ErrUnsupported) {
-		return m, err
+	if !a.IsStarting() {
+		return a.Map(ctx)
 	}
 	s, err := a.Status(ctx)
 	if err != nil {

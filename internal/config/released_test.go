@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Hopwire 0.2.0 starts on the files of these tests, so later versions must, unless that is unsafe.
+// The last release starts on the files of these tests, so this one must, unless that is unsafe.
 
 func TestAnOptionThatOnceHadNoEffectMayBeOutOfRange(t *testing.T) {
 	for _, uri := range []string{

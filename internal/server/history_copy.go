@@ -17,8 +17,8 @@ import (
 const (
 	// copyRetry is the pause before a slave asks for the history again.
 	copyRetry = time.Second
-	// copyRefusedRetry replaces copyRetry for a master that has no history to give, because it runs
-	// an older release or has --no-history.
+	// copyRefusedRetry replaces copyRetry for a master that has no history to give, because it has
+	// --no-history.
 	copyRefusedRetry = time.Minute
 )
 

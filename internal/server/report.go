@@ -73,15 +73,7 @@ func (x *slave) reportOfMember(ctx context.Context, q operate.ReportQuery,
 	}
 	defer conn.Close()
 	other := control.OnConnection(x.setup.Name(), conn, control.OriginOf(ctx))
-	answer, err := other.Report(ctx, operate.ReportQuery{CPU: q.CPU})
-	if err == nil {
-		return answer, nil
-	}
-	// An older member's refusal would mislead: it takes each request for one to the master.
-	if m := group.Members[slices.IndexFunc(group.Members, isWanted)]; m.Version != Version {
-		return nil, fmt.Errorf("%w (the member runs version %s, and reports need 0.6.0)", err, m.Version)
-	}
-	return nil, err
+	return other.Report(ctx, operate.ReportQuery{CPU: q.CPU})
 }
 
 // serveReport answers another member's request for this member's report.

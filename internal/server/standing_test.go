@@ -210,12 +210,23 @@ func (s *staged) complaints(merged *operate.ByCause, needsFinding bool) (all []s
 			if err := CheckSyntax(command); err != nil {
 				all = append(all, fmt.Sprintf("the command %q does not run: %v", command, err))
 			}
+			if needsBroker(command) && len(f.Commands) == 0 {
+				all = append(all, fmt.Sprintf("the command %q is not among the Commands", command))
+			}
 		}
 	}
 	if needsFinding && !isFound {
 		all = append(all, "no finding names the fault")
 	}
 	return all
+}
+
+// needsBroker reports whether a command acts on one broker, and does not say which.
+func needsBroker(command []string) bool {
+	verbs := []string{"retry", "purge", "resume", "pause", "move", "delete", "dead-letters",
+		"remove-durable", "adopt-durable", "connector"}
+	return slices.Contains(verbs, command[0]) && !slices.Contains(command, "--broker") &&
+		!slices.Contains(command, "--all-brokers")
 }
 
 // isWithheld reports whether a peer has kept the details of a finding from the asking broker.

@@ -18,16 +18,10 @@ import (
 var failoverURL = regexp.MustCompile(
 	"(?:^|[^(])(failover:\\((?:tcp|ssl)://[^.)][^)]*\\)[^\\s`'\"]*)")
 
-// goURL matches the URL for Go programs where the output of hopwire init, or a file of it, has one.
-// The Go client of 0.6.0 refuses any further option that the Java client needs.
-var goURL = regexp.MustCompile(
-	"(commands use |HOPWIRE_BROKER_URL='|const url = \"|for Go .* as `)" +
-		"failover:\\([^)]*\\)\\?nested.connectionTimeout=2000[\n'\"`]")
-
-// expectSoTimeouts checks the URLs for Java in a text, and returns their number.
+// expectSoTimeouts checks the URLs in a text, and returns their number.
 func expectSoTimeouts(t *testing.T, where, text string, allowed ...string) int {
 	t.Helper()
-	matches := failoverURL.FindAllStringSubmatch(goURL.ReplaceAllString(text, ""), -1)
+	matches := failoverURL.FindAllStringSubmatch(text, -1)
 	for _, match := range matches {
 		_, query, _ := strings.Cut(match[1], ")?")
 		fits := func(ms string) bool {
@@ -66,17 +60,12 @@ func TestEveryGeneratedFailoverURLFitsTheKeepAlives(t *testing.T) {
 	}
 	check := func(dir, printed, want string) {
 		t.Helper()
-		if expectSoTimeouts(t, "the output for "+dir, printed, want) == 0 ||
-			!goURL.MatchString(printed) {
-			t.Errorf("a URL is missing in:\n%s", printed)
+		if expectSoTimeouts(t, "the output for "+dir, printed, want) != 1 {
+			t.Errorf("want one URL in:\n%s", printed)
 		}
 		for _, file := range must.Get(filepath.Glob(dir + "/applications/*"))(t) {
 			text := string(must.Get(os.ReadFile(file))(t))
 			expectSoTimeouts(t, file, text, want)
-			isForGo := slices.Contains([]string{"env.sh", "hello.go"}, filepath.Base(file))
-			if isForGo && !goURL.MatchString(text) {
-				t.Errorf("%s has no URL that the Go client of 0.6.0 accepts", file)
-			}
 		}
 	}
 	var dir string

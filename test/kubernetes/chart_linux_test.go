@@ -139,11 +139,9 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 		"mode=replicated,replicas=4": "needs an odd number of replicas",
 		pairSet + "?password=x":      "has a password",
 
-		"jmx.enabled=true,image.tag=0.7.0": "image.tag from 0.8.0",
 		"jmx.enabled=true,ports.mqtt=1099": "needs the port 1099",
 
-		"relayClients=true": "needs the mode replicated",
-		"mode=replicated,relayClients=true,image.tag=0.5.0":            "image.tag from 0.6.0",
+		"relayClients=true":                                            "needs the mode replicated",
 		"electionTimeout=999":                                          "electionTimeout",
 		"offeredInactivityDuration=0":                                  "offeredInactivityDuration",
 		"tls.generate=true,tls.secretName=a":                           "exclude each other",
@@ -200,8 +198,7 @@ func TestTheClientsOfAMeshRoamUnlessThatIsTurnedOff(t *testing.T) {
 	t.Parallel()
 	for set, want := range map[string]int{"mode=mesh": 1, "mesh.roamingClients=false": 0,
 		"mesh.roamingClients=null": 0, "mesh.followDurable=false": 0,
-		"config.attributes.roamingClients=true": 1, "image.tag=0.4.0": 0, "image.tag=v0.4.0-1": 0,
-		"image.tag=0.5.0": 1, "image.tag=0.40.0": 1, "image.tag=latest": 1} {
+		"config.attributes.roamingClients=true": 1} {
 		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
 		if got := strings.Count(file, `roamingClients="true"`); got != want {
 			t.Errorf("%s: roamingClients is set %d times, want %d, in\n%s", set, got, want, file)
@@ -284,9 +281,6 @@ func TestTheURLInTheNotesFitsTheKeepAlives(t *testing.T) {
 		_, notes, _ := strings.Cut(string(text), "NOTES:")
 		if !strings.Contains(notes, ")?nested.connectionTimeout=2000&nested.soTimeout="+want+"\n") {
 			t.Errorf("%s: %v, want a soTimeout of %s in\n%s", set, err, want, notes)
-		}
-		if !strings.Contains(notes, ")?nested.connectionTimeout=2000\n") {
-			t.Errorf("%s: there is no URL for the Go client of 0.6.0 in\n%s", set, notes)
 		}
 	}
 }

@@ -27,8 +27,9 @@ var (
 	redeliveredLocally = failure.Failure{Reason: message.Returned, Excuse: failure.Occasional,
 		Text: "its client library redelivers them after an exception or Session.recover()"}
 	rejected = failure.Failure{Reason: message.Poisoned, Excuse: failure.Occasional,
-		Summary: "a consumer rejected a message",
-		Fix:     "find out why the consumer fails; hopwire dead-letters shows the causes"}
+		Summary:  "a consumer rejected a message",
+		Fix:      "find out why the consumer fails; hopwire dead-letters shows the causes",
+		Commands: []string{"hopwire dead-letters"}}
 )
 
 // countReturn records, for diagnostics, that the consumer gives back x, alone or as the first of

@@ -30,6 +30,7 @@ type Failure struct {
 	Peer   string              // the name of the other broker, if a bridge has failed
 	// Summary and Fix replace those of the Reason, unless they are "".
 	Summary, Fix string
+	Commands     []string // the command lines in Fix that must be given a broker in a network
 
 	// Some failures are normal among enough successes. Successes is a running total of those, and a
 	// series starts anew if it has risen by Excuse since the last failure. An Excuse of 0 means never.

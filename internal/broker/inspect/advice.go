@@ -55,7 +55,7 @@ func (x *explainer) commands(reason message.Reason) []string {
 			return freeingCommands(largestHolders(q)[0])
 		}
 	}
-	return nil
+	return reason.Commands()
 }
 
 func resumeCommand(queue message.Destination) string {

@@ -131,6 +131,10 @@ func (j *judge) failingOf(s *failure.Series) Failing {
 		Text:    cmp.Or(s.Summary, s.Reason.Words()) + ", " + HowOften(s, j.now),
 		Details: detailsOf(s),
 		Fix:     cmp.Or(s.Fix, s.Reason.Releases(), message.CommandRefused.Releases())}
+	f.Commands = s.Commands
+	if s.Fix == "" {
+		f.Commands = s.Reason.Commands()
+	}
 	if !s.SeveralDests {
 		f.Dest = s.Dest
 	}

@@ -250,7 +250,8 @@ func (j *judge) destinationCounts() (rows []Limit) {
 	j.DestinationCounter.EachCount(func(e *policy.Entry, kind message.Kind, count int) {
 		l := Limit{Kind: DestinationsLimit, Subject: policySubject(e, kindsInPlural[kind]),
 			Used: int64(count), Limit: int64(e.MaxDestinations),
-			Release: "delete unused destinations with hopwire delete QUEUE or gcInactiveDestinations"}
+			Release:  "delete unused destinations with hopwire delete QUEUE or gcInactiveDestinations",
+			Commands: []string{"hopwire delete QUEUE"}}
 		if l.Limit > 0 && l.Percent() >= describedPercent {
 			l.Largest = j.commonestName(e, kind)
 		}

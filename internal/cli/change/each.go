@@ -68,7 +68,7 @@ func orInterrupted(ctx context.Context, err error) error {
 // selectNetwork is selectBrokers for --all-brokers.
 func selectNetwork(ctx context.Context, s *command.Streams, which target.Flags, c confirmation,
 	name string,
-) (target.Entry, error) {
+) (*target.Broker, error) {
 	entry, err := which.Entry(ctx)
 	if err != nil || c.Force {
 		return entry, err

@@ -128,7 +128,7 @@ func applyToMessages(ctx context.Context, s *command.Streams, which target.Netwo
 	return err
 }
 
-func applyOnNetwork(ctx context.Context, s *command.Streams, entry target.Entry,
+func applyOnNetwork(ctx context.Context, s *command.Streams, entry *target.Broker,
 	r operate.MessageRequest,
 ) error {
 	request, err := json.Marshal(r)

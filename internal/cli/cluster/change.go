@@ -22,8 +22,7 @@ func Create(dir string, kind Kind, hosts, secondSite, aliases, balancers []strin
 	if err != nil {
 		return nil, Result{}, err
 	}
-	c := &Cluster{Dir: dir, Kind: kind, name: brokerName(filepath.Base(absolute)),
-		RefusesUnseen: true}
+	c := &Cluster{Dir: dir, Kind: kind, name: brokerName(filepath.Base(absolute))}
 	if err := c.addHosts(hosts); err != nil {
 		return nil, Result{}, err
 	}
@@ -216,7 +215,7 @@ func (c *Cluster) Renew(aliases []string, now time.Time) (Result, error) {
 // NewAuthority replaces the certificate authority, and adds its certificate to those that the
 // brokers and the applications trust. The hosts keep their certificates until Renew.
 func (c *Cluster) NewAuthority(now time.Time) (Result, error) {
-	_, err := c.Update(now) // a directory of 0.5.0 has no shared folder yet
+	_, err := c.Update(now) // an edited copy is refused before anything changes
 	if err != nil {
 		return Result{}, err
 	}

@@ -55,9 +55,6 @@ const (
 	ConsolePasswordFile = adminFolder + "/console-password"
 )
 
-// RefusesUnseenKey is the key of Cluster.RefusesUnseen in RecordFile.
-const RefusesUnseenKey = "refuseUnseenChanges"
-
 // ConsoleUser may change the brokers through their HTTP ports.
 const ConsoleUser = "admin"
 
@@ -87,14 +84,10 @@ type Cluster struct {
 	SecondSite []string
 	// Aliases are further names in every certificate, such as that of a load balancer.
 	Aliases []string
-	// RelayClients means that every member of the group takes clients. The groups of Hopwire 0.5.0
-	// were written without it.
+	// RelayClients means that every member of the group takes clients.
 	RelayClients bool
 	// Entrance is the alias that applications get in place of the hosts, or "".
 	Entrance string
-	// RefusesUnseen means that hopwire deploy overwrites no change which this directory has not seen.
-	// The directories of Hopwire 0.6.0 and earlier were written without it.
-	RefusesUnseen bool
 
 	name string // the brokerName of a replicated group
 	// balancers are the addresses that send the PROXY protocol. Only Create knows them: afterwards
@@ -143,7 +136,6 @@ func Parse(dir string, data []byte) (*Cluster, error) {
 		c.SecondSite = append(c.SecondSite, host)
 	}
 	c.RelayClients = strings.EqualFold(strings.TrimSpace(values["relayClients"]), "true")
-	c.RefusesUnseen = strings.EqualFold(strings.TrimSpace(values[RefusesUnseenKey]), "true")
 	c.Entrance = strings.TrimSpace(values["entrance"])
 	if c.Entrance != "" && !slices.Contains(c.Aliases, c.Entrance) {
 		return nil, inputErrorf("%s: entrance is %.40q, which no certificate would name; write one of"+
@@ -157,9 +149,8 @@ func (c *Cluster) record() file {
 	text := fmt.Sprintf("# What hopwire init and hopwire deploy know about this cluster.\n"+
 		"kind=%s\nname=%s\nhosts=%s\naliases=%s\n",
 		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ","))
-	if c.RefusesUnseen {
-		text += RefusesUnseenKey + "=true\n"
-	}
+	// Without this key, the hopwire deploy of 0.9.0 overwrites changes that it has not seen.
+	text += "refuseUnseenChanges=true\n"
 	if len(c.SecondSite) > 0 {
 		text += "secondSite=" + strings.Join(c.SecondSite, ",") + "\n"
 	}
@@ -326,9 +317,9 @@ func (c *Cluster) ClientHosts() []string {
 	return c.Hosts
 }
 
-// ClientURLs returns the URLs for OpenWire clients.
-func (c *Cluster) ClientURLs() scaffold.URLs {
-	return scaffold.ClientURLs(sslAddresses(c.ClientHosts(), openWirePort), c.inactivityMs())
+// ClientURL returns the URL for OpenWire clients.
+func (c *Cluster) ClientURL() string {
+	return scaffold.ClientURL(sslAddresses(c.ClientHosts(), openWirePort), c.inactivityMs())
 }
 
 // inactivityMs returns the inactivity limit that clients negotiate with the hosts. The operator may

@@ -180,7 +180,7 @@ func InferSources(dir string, conf map[string][]byte, peers []string) (map[strin
 	own := properties.Decode(string(conf[HostFile]))
 	group := properties.Decode(string(conf[membersFile]))
 	host := strings.Trim(own["host.name"], "[]")
-	c := &Cluster{Dir: dir, Kind: Mesh, name: brokerName(filepath.Base(dir)), RefusesUnseen: true}
+	c := &Cluster{Dir: dir, Kind: Mesh, name: brokerName(filepath.Base(dir))}
 	hosts := slices.Concat(hostsIn(own["host.peers"]), []string{host})
 	hosts = append(hosts, Without(slices.Compact(slices.Sorted(slices.Values(peers))), hosts)...)
 	if conf[membersFile] != nil {

@@ -38,7 +38,7 @@ type linkEnd struct {
 }
 
 func (c *Cluster) linkEnd(now time.Time) (*linkEnd, error) {
-	_, err := c.Update(now) // a directory of 0.5.0 has no shared folder yet
+	_, err := c.Update(now) // an edited copy is refused before anything changes
 	if err != nil {
 		return nil, err
 	}
@@ -255,8 +255,8 @@ func (e *linkEnd) addConnector(hub *linkEnd, user string) error {
 // accept.
 func (e *linkEnd) verifyScript(hub *linkEnd, user string) file {
 	name := "link-" + hub.name + ".sh"
-	url := scaffold.ClientURLs(sslAddresses(slices.Concat(e.Hosts, hub.Hosts), openWirePort),
-		max(e.inactivityMs(), hub.inactivityMs())).Go
+	url := scaffold.ClientURL(sslAddresses(slices.Concat(e.Hosts, hub.Hosts), openWirePort),
+		max(e.inactivityMs(), hub.inactivityMs()))
 	return publicFile(adminFolder+"/"+name, fill("admin/link.sh.txt", "@SCRIPT@", name, "@URL@", url,
 		"@USER@", user, "@TRUST@", linkTrustFile(hub.Cluster)))
 }

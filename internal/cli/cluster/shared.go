@@ -61,12 +61,12 @@ func sharedFiles(common []file) (files []file) {
 }
 
 // Update copies the shared files into each host's folder, and makes the applications' trust store
-// follow their ca.pem. It refuses to overwrite a copy that was edited. A directory of Hopwire 0.5.0
-// first gets its shared folder.
+// follow their ca.pem. It refuses to overwrite a copy that was edited.
 func (c *Cluster) Update(now time.Time) (Result, error) {
 	common, err := c.readFolder(SharedFolder)
 	if errors.Is(err, fs.ErrNotExist) {
-		common, err = c.agreedFiles()
+		err = inputErrorf("%s does not exist; get it from the hosts with hopwire deploy --fetch %s",
+			filepath.Join(c.Dir, SharedFolder), c.Dir)
 	}
 	if err != nil {
 		return Result{}, err
@@ -112,33 +112,6 @@ func (c *Cluster) copiesOf(common []file) (copies []file, err error) {
 		}
 	}
 	return copies, nil
-}
-
-// agreedFiles returns the content for a new shared folder, on which the hosts' folders must agree.
-func (c *Cluster) agreedFiles() (common []file, err error) {
-	for _, name := range []string{BrokerFile, TrustFile, ConsoleUsersFile, credentialsFile} {
-		first, err := c.read(confPath(c.Hosts[0], name))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, host := range c.Hosts[1:] {
-			other, err := c.read(confPath(host, name))
-			if err != nil {
-				return nil, err
-			}
-			if !bytes.Equal(first.data, other.data) {
-				return nil, inputErrorf("%s and %s differ; copy the right one to all hosts' directories, or if"+
-					" they are meant to differ, create %s with only the files that are the same",
-					filepath.Join(c.Dir, first.path), filepath.Join(c.Dir, other.path),
-					filepath.Join(c.Dir, SharedFolder))
-			}
-		}
-		common = append(common, file{name, first.data, first.mode})
-	}
-	return common, nil
 }
 
 // IsHostsOwn reports whether a file is written for each host. That includes a copy such as

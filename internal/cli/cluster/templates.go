@@ -142,7 +142,7 @@ func (c *Cluster) programs() (files []file) {
 		advice = "That name stays the same when hosts change. Let a client reconnect to it after an" +
 			" error."
 	}
-	urls := c.ClientURLs()
+	url := c.ClientURL()
 	var quoted []string
 	for _, host := range c.ClientHosts() {
 		quoted = append(quoted, strconv.Quote(host))
@@ -150,8 +150,8 @@ func (c *Cluster) programs() (files []file) {
 	for _, name := range []string{"README.md", "env.sh", "Hello.java", "SpringHello.java", "hello.py",
 		"hello.mjs", "amqp.mjs", "hello.go"} {
 		// With its own ending, the tools of this repository would take a template for a source.
-		text := fill("applications/"+name+".txt", "@JAVA_URL@", urls.Java, "@GO_URL@", urls.Go,
-			"@ENVIRONMENT_URL@", c.environmentURL(urls.Go),
+		text := fill("applications/"+name+".txt", "@URL@", url,
+			"@ENVIRONMENT_URL@", c.environmentURL(url),
 			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.ClientHosts(), ", "),
 			"@ADVICE@", advice, "@TRUST_STORE_PASSWORD@", trustStorePassword)
 		files = append(files, publicFile(applicationsFolder+"/"+name, text))
@@ -161,7 +161,7 @@ func (c *Cluster) programs() (files []file) {
 
 // environmentURL returns the HOPWIRE_BROKER_URL for the applications' env.sh: the addresses of url,
 // with the options of the URL that is in the file. Programs in any language read that variable, and
-// may need an option or refuse one.
+// may need an option or refuse one. Only a soTimeout that is too short is replaced; see ClientURL.
 func (c *Cluster) environmentURL(url string) string {
 	script, _ := c.read(applicationsFolder + "/env.sh") // a new folder has no options to keep
 	old := regexp.MustCompile(`(?m)^export HOPWIRE_BROKER_URL=['"]failover:\([^)]*\)([^'"\n]*)['"]`).
@@ -170,7 +170,20 @@ func (c *Cluster) environmentURL(url string) string {
 		return url
 	}
 	addresses, _, _ := strings.Cut(url, ")")
-	return addresses + ")" + string(old[1])
+	options := string(old[1])
+	if option, ms := soTimeoutOf(options); option != "" {
+		if needed, neededMs := soTimeoutOf(url); 0 < ms && ms < neededMs {
+			options = strings.Replace(options, option, needed, 1)
+		}
+	}
+	return addresses + ")" + options
+}
+
+// soTimeoutOf returns that option of a failover: URL with its value, or "" and 0.
+func soTimeoutOf(url string) (option string, ms int) {
+	option = regexp.MustCompile(`nested\.soTimeout=\d+`).FindString(url)
+	ms, _ = strconv.Atoi(strings.TrimPrefix(option, "nested.soTimeout=")) // 0 without the option
+	return option, ms
 }
 
 // adminScript returns the script that points an operator's commands at the hosts.

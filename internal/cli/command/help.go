@@ -290,7 +290,7 @@ MQTT sessions move to a peer. It then lists what stays in the store, and exits w
 anything. Otherwise the other brokers retire it. It is safe to run again with the same peer.
 
 Scheduled messages and the redeliveryPlugin's retries move too, with their ids and times. The peer
-needs schedulerSupport, and Hopwire 0.7.0 or later.`,
+needs schedulerSupport.`,
 	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and
 has all bridges running that it dials, and keeps no orphaned subscription for a connected peer.
 Otherwise it prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge
@@ -346,7 +346,7 @@ that fails gets its previous files back, and the command stops. It does not rest
 group needs for a majority, and never changes the group's members.
 
 Each deployment has a number, and the hosts keep the last ten. If the hosts have a change that DIR
-has not seen, the command refuses to overwrite it. A DIR of Hopwire 0.6.0 gets a warning instead.
+has not seen, the command refuses to overwrite it.
 
     hopwire deploy --dry-run prod
     hopwire deploy --skip mq2 prod                          while mq2 is down
@@ -465,7 +465,7 @@ says how many on standard error. Examples:
 
 It shows what reaches this broker, and draws nothing over a bridge. A message that is published on
 another broker appears only if a consumer draws it here. To see the others, tail that broker, or
-subscribe to the topic with hopwire consumer. ActiveMQ and older Hopwire brokers cannot be tailed.
+subscribe to the topic with hopwire consumer. ActiveMQ cannot be tailed.
 
 Exit codes: 0 ended by Ctrl-C, or at --count if that is given; 1 refused, or interrupted before
 --count; 2 invalid command line; 3 the broker is unreachable.`,

@@ -79,6 +79,11 @@ func (d *deployment) check() (isPartial bool, err error) {
 // machine says too little: with files that only the hosts have, and for an older version.
 func (d *deployment) checkOnHosts(ctx context.Context, isPartial bool) error {
 	for _, h := range d.hosts {
+		if err := h.refuseOldRelease(); err != nil {
+			return err
+		}
+	}
+	for _, h := range d.hosts {
 		// The version that a host still has may not know the settings for its upgrade.
 		needsCheck := isPartial && len(h.changed) > 0 && h.newPackage == ""
 		if !needsCheck && !h.isDowngrade() {
@@ -100,7 +105,7 @@ func (d *deployment) checkOnHosts(ctx context.Context, isPartial bool) error {
 		if err != nil {
 			return command.UsageError("no host was changed: " + err.Error())
 		}
-		if why := h.whyNotDowngrade(h.newPackage, r.text("formats")); h.isDowngrade() && why != "" {
+		if why := whyNotDowngrade(h.newPackage, r.text("formats")); h.isDowngrade() && why != "" {
 			return fmt.Errorf("no host was changed: %s cannot go back to %s, because %s; see"+
 				" docs/operating/upgrading.md", h.name, h.newPackage, why)
 		}

@@ -1,7 +1,7 @@
 // Package deploy implements hopwire deploy: it makes the packaged service on each host run the
 // files of a cluster's directory, which this package calls the folder. It reaches a host only
 // through the system's ssh, which runs the functions of host.sh as root. They need nothing that
-// Hopwire 0.5.0 lacks.
+// the last release lacks.
 //
 // # A run
 //

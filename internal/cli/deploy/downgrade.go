@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-
-	"hopwire/internal/manage"
 )
 
 // An older version checks the configuration itself (checkOnHosts). It cannot check a store that is
@@ -16,19 +14,14 @@ import (
 // release is the three numbers of a version.
 type release []int
 
-var (
-	// oldestRelease is the first that the functions of host.sh work with.
-	oldestRelease = release{0, 5, 0}
-	// sealingRelease is the first that reads the log of a member whose group was replaced by a
-	// recovery.
-	sealingRelease = release{0, 7, 0}
-)
+// oldestRelease is the oldest that can run beside this one.
+var oldestRelease = release{0, 9, 0}
 
 // commonStoreFormat is the newest format of a store that every release from oldestRelease on can
 // read.
 const commonStoreFormat = 12
 
-// releaseOf returns the release of a package such as "hopwire 0.7.0-1", or nil.
+// releaseOf returns the release of a package such as "hopwire 0.9.0-1", or nil.
 func releaseOf(name string) (r release) {
 	match := regexp.MustCompile(`(\d{1,6})\.(\d{1,6})\.(\d{1,6})`).FindStringSubmatch(name)
 	for _, text := range match[min(1, len(match)):] {
@@ -40,6 +33,22 @@ func releaseOf(name string) (r release) {
 
 func (r release) isBefore(other release) bool {
 	return r != nil && other != nil && slices.Compare(r, other) < 0
+}
+
+func (r release) String() string { return fmt.Sprintf("%d.%d.%d", r[0], r[1], r[2]) }
+
+// refuseOldRelease fails if a host would run a release before oldestRelease during the deployment.
+// A stopped host may have any release, if it gets a new package before it starts.
+func (h *host) refuseOldRelease() error {
+	if releaseOf(h.newPackage).isBefore(oldestRelease) {
+		return fmt.Errorf("no host was changed: %s is too old for this command; name a package of %s"+
+			" or later", h.newPackage, oldestRelease)
+	}
+	if releaseOf(h.oldPackage).isBefore(oldestRelease) && (h.isRunning() || h.newPackage == "") {
+		return fmt.Errorf("no host was changed: %s has %s; first upgrade to %s with the hopwire deploy"+
+			" of that release, or stop all brokers and add --package", h.name, h.oldPackage, oldestRelease)
+	}
+	return nil
 }
 
 func (h *host) isDowngrade() bool {
@@ -57,25 +66,15 @@ func (h *host) storeOnHost(file string) string {
 
 // whyNotDowngrade says why an older package must not run on the host's store, or returns "".
 // formats is the text of the store's format files.
-func (h *host) whyNotDowngrade(name, formats string) string {
-	to := releaseOf(name)
-	if to.isBefore(oldestRelease) {
-		return "hopwire deploy needs 0.5.0 or later on the hosts"
+func whyNotDowngrade(name, formats string) string {
+	if releaseOf(name).isBefore(oldestRelease) {
+		return fmt.Sprintf("hopwire deploy needs %s or later on the hosts", oldestRelease)
 	}
 	for _, text := range regexp.MustCompile(`\d+`).FindAllString(formats, -1) {
 		if format, err := strconv.Atoi(text); err != nil || format > commonStoreFormat {
 			return fmt.Sprintf("its store has format %s, and that version is only known to read formats up"+
 				" to %d", text, commonStoreFormat)
 		}
-	}
-	if h.status == nil || h.status.Group == nil || !to.isBefore(sealingRelease) {
-		return ""
-	}
-	g := h.status.Group
-	isOld := func(m manage.Member) bool { return m.Superseded }
-	if g.Problem == "superseded" || g.OtherMaster != "" || slices.ContainsFunc(g.Members, isOld) {
-		return "a member still has its store from before a recovery; back that store up, and move" +
-			" it aside"
 	}
 	return ""
 }

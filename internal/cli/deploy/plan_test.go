@@ -80,20 +80,32 @@ func TestARollbackIsRefusedIfTheEarlierFilesWouldLoseMessages(t *testing.T) {
 	}
 }
 
-func TestADowngradeIsRefusedForAStoreThatTheOlderVersionCannotRead(t *testing.T) {
-	replaced := &status{Status: manage.Status{Group: &manage.Group{Problem: "superseded"}}}
-	for _, x := range []struct {
-		to, formats string
-		status      *status
-		want        string
-	}{
-		{"hopwire 0.6.0-1", "hopwire store 12\nhopwire store 8", nil, ""},
-		{"hopwire 0.6.0", "hopwire store 8\nhopwire store 13", nil, "format 13"},
-		{"hopwire 0.4.0", "hopwire store 1", nil, "0.5.0 or later"},
-		{"hopwire 0.6.0", "hopwire store 12", replaced, "before a recovery"},
-		{"hopwire 0.7.0", "hopwire store 12", replaced, ""},
+func TestAHostOrAPackageBeforeTheOldestReleaseIsRefused(t *testing.T) {
+	const running, stopped = "7", "0"
+	for _, x := range []struct{ has, gets, pid, want string }{
+		{"hopwire 0.9.0-1", "hopwire 0.10.0", running, ""},
+		{"hopwire 0.10.0", "hopwire 0.9.0", running, ""},
+		{"", "hopwire 0.10.0", stopped, ""},
+		{"hopwire 0.8.0", "hopwire 0.10.0", stopped, ""},
+		{"hopwire 0.8.0", "hopwire 0.10.0", running, "first upgrade to 0.9.0"},
+		{"hopwire 0.8.0", "", stopped, "first upgrade to 0.9.0"},
+		{"hopwire 0.10.0", "hopwire 0.8.0", running, "a package of 0.9.0 or later"},
+		{"", "hopwire 0.8.0", stopped, "a package of 0.9.0 or later"},
 	} {
-		got := (&host{status: x.status}).whyNotDowngrade(x.to, x.formats)
+		err := (&host{oldPackage: x.has, newPackage: x.gets, pid: x.pid}).refuseOldRelease()
+		if (err == nil) != (x.want == "") || !strings.Contains(fmt.Sprint(err), x.want) {
+			t.Errorf("%+v: %v", x, err)
+		}
+	}
+}
+
+func TestADowngradeIsRefusedForAStoreThatTheOlderVersionCannotRead(t *testing.T) {
+	for _, x := range []struct{ to, formats, want string }{
+		{"hopwire 0.9.0-1", "hopwire store 12\nhopwire store 8", ""},
+		{"hopwire 0.9.0", "hopwire store 8\nhopwire store 13", "format 13"},
+		{"hopwire 0.8.0", "hopwire store 1", "0.9.0 or later"},
+	} {
+		got := whyNotDowngrade(x.to, x.formats)
 		if !strings.Contains(got, x.want) || (x.want == "") != (got == "") {
 			t.Errorf("going back to %s with %q is refused for %q, want %q", x.to, x.formats, got, x.want)
 		}

@@ -58,7 +58,7 @@ type record struct {
 	// hosts that the first run has left out.
 	Content string   `json:"content,omitempty"`
 	Changes []string `json:"changes,omitempty"`
-	// Package is what --package has offered, such as "hopwire 0.7.0", and ReplacedPackage what this
+	// Package is what --package has offered, such as "hopwire 0.9.0", and ReplacedPackage what this
 	// host had instead.
 	Package         string `json:"package,omitempty"`
 	ReplacedPackage string `json:"replacedPackage,omitempty"`
@@ -91,12 +91,6 @@ func (r *record) hosts() []string {
 		return nil
 	}
 	return c.Hosts
-}
-
-// refusesUnseen reports whether the deployed folder had cluster.Cluster.RefusesUnseen.
-func (r *record) refusesUnseen() bool {
-	c, err := cluster.Parse("", []byte(r.Sources[cluster.RecordFile]))
-	return err == nil && c.RefusesUnseen
 }
 
 func compareRecords(a, b *record) int {

@@ -20,8 +20,8 @@ func TestTheRecordOfAReleaseIsReadWhole(t *testing.T) {
 	if again := must.Get(json.MarshalIndent(r, "", "  "))(t); string(again)+"\n" != string(sample) {
 		t.Errorf("the record is read as\n%s", again)
 	}
-	if !slices.Equal(r.hosts(), []string{"mq1"}) || !r.refusesUnseen() {
-		t.Errorf("the cluster has the hosts %v, and refusesUnseen %v", r.hosts(), r.refusesUnseen())
+	if !slices.Equal(r.hosts(), []string{"mq1"}) {
+		t.Errorf("the cluster has the hosts %v", r.hosts())
 	}
 
 	dir := t.TempDir()

@@ -156,7 +156,7 @@ func (d *deployment) earlierPackage(ctx context.Context, h *host) (*packageFile,
 	earlier := h.keptPackage(h.oldPackage)
 	why := ""
 	if !h.isDowngrade() { // the new version may have raised the store's format meanwhile
-		why = h.whyNotDowngrade(h.oldPackage, r.text("formats"))
+		why = whyNotDowngrade(h.oldPackage, r.text("formats"))
 	}
 	if earlier == nil && why == "" {
 		why = "it has no copy of " + h.oldPackage + "; deploy that with --package"

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -304,8 +303,7 @@ func (d *deployment) pathOf(in *incoming, h *host, name string) string {
 	return own
 }
 
-// refuseUnseen fails if the hosts have a change that the folder lacks. A folder of an earlier
-// release gets a warning instead.
+// refuseUnseen fails if the hosts have a change that the folder lacks.
 func (d *deployment) refuseUnseen(ctx context.Context) error {
 	for _, h := range d.hosts {
 		isForeign, err := d.belongsElsewhere(ctx, h)
@@ -324,23 +322,13 @@ func (d *deployment) refuseUnseen(ctx context.Context) error {
 	if err != nil || len(in.files) == 0 {
 		return err
 	}
-	newest := d.newestRunning()
-	// An old copy of the folder may be from before the owner has turned the check on.
-	isOn := d.cluster.RefusesUnseen || (newest != nil && newest.refusesUnseen())
-	switch {
-	case d.Overwrite:
+	if d.Overwrite {
 		d.printIncoming("overwriting", in)
-	case isOn:
-		d.printIncoming("the hosts have", in)
-		return fmt.Errorf("no host was changed, because %s lacks these changes; merge them into it"+
-			" with hopwire deploy --fetch %s, or discard them with --overwrite", d.cluster.Dir, d.Dir)
-	default:
-		d.printIncoming("warning: overwriting", in)
-		terminal.Fprintf(d.out, "warning: %s has not seen these changes; to make hopwire deploy refuse"+
-			" this, add the line %s=true to %s\n", d.cluster.Dir, cluster.RefusesUnseenKey,
-			filepath.Join(d.cluster.Dir, cluster.RecordFile))
+		return nil
 	}
-	return nil
+	d.printIncoming("the hosts have", in)
+	return fmt.Errorf("no host was changed, because %s lacks these changes; merge them into it"+
+		" with hopwire deploy --fetch %s, or discard them with --overwrite", d.cluster.Dir, d.Dir)
 }
 
 // belongsElsewhere reports whether a host is set up for another cluster than that of the folder.

@@ -289,7 +289,7 @@ func (h *handOver) moveJobs(ctx context.Context, d *drain.Drain, to string) erro
 	case errors.Is(err, drain.ErrNoScheduler):
 		h.jobsCause = fmt.Sprintf("broker %s cannot take scheduled messages: %v", to, err)
 	case drain.IsRefusal(err):
-		h.jobsCause = fmt.Sprintf("%v; to take scheduled messages, a broker needs 0.7.0 or later", err)
+		h.jobsCause = err.Error()
 	case err != nil:
 		return fmt.Errorf("scheduled messages: %w", err)
 	}

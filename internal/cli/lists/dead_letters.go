@@ -2,7 +2,6 @@ package lists
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"hopwire/internal/broker/inspect"
@@ -127,9 +126,6 @@ func deadLetterQueues(ctx context.Context, a *target.Broker, pattern message.Des
 ) (queues []string, err error) {
 	page, err := a.Destinations(ctx, operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue},
 		Sort: operate.ByName})
-	if errors.Is(err, errors.ErrUnsupported) && pattern.IsZero() {
-		return []string{defaultDLQ}, nil // a released broker without that list
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -116,7 +116,7 @@ func recoverGroup(ctx context.Context, out io.Writer, b Broker, accepted bool) e
 		terminal.Fprintf(out, `
 If a majority of the voters can be started with their data, do that instead: it loses nothing.
 Members that are only cut off may still be serving. After a recovery they stop as soon as they hear
-of the new group, if they run 0.6.0 or later.
+of the new group.
 
 nothing was changed; to found a new group on %s, add --accept-loss
 `, g.BestCopy)

@@ -35,7 +35,7 @@ import (
 // managedBrowse is one such run.
 type managedBrowse struct {
 	*Browse
-	entry     target.Entry
+	entry     *target.Broker
 	streams   *command.Streams
 	filter    operate.MessageFilter
 	coverage  allbrokers.Coverage // of all queues
@@ -94,8 +94,6 @@ func (c *Browse) runManaged(ctx context.Context, s *command.Streams, f target.Fl
 			func(file io.Writer) (bool, error) { return true, m.browseQueues(ctx, queues, file) })
 	}
 	switch {
-	case canBeClient && errors.Is(err, errors.ErrUnsupported):
-		return errAsClient
 	case err != nil:
 		return err
 	case !m.coverage.Complete && c.Export != nil:
@@ -129,7 +127,7 @@ func (m *managedBrowse) browseQueues(ctx context.Context, queues []*client.Desti
 		browsed = append(browsed, names...)
 	}
 	if !m.AllBrokers {
-		target.NoteMessages(ctx, m.streams.Err, []*target.Broker{m.entry.Broker}, browsed...)
+		target.NoteMessages(ctx, m.streams.Err, []*target.Broker{m.entry}, browsed...)
 	}
 	return nil
 }

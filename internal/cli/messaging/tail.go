@@ -71,8 +71,8 @@ func errCannotTail(address string, from *client.Destination) error {
 	if from.Type == openwire.TypeTopic {
 		instead = "hopwire consumer subscribes to the topic"
 	}
-	return message.Errorf(message.IllegalState, "cannot tail %s: the broker at %s is ActiveMQ or an"+
-		" older Hopwire, which cannot show messages without delivering them; %s",
+	return message.Errorf(message.IllegalState, "cannot tail %s: the broker at %s is ActiveMQ,"+
+		" which cannot show messages without delivering them; %s",
 		client.FormatDestination(from), address, instead)
 }
 

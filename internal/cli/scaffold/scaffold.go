@@ -47,27 +47,19 @@ const (
 // OfferedInactivityMs is the wireFormat.offeredInactivityDuration in the files of several brokers.
 const OfferedInactivityMs = 2000
 
-// URLs are the failover: URLs of the same brokers for two kinds of client.
-type URLs struct {
-	Java string
-	// Go is for Go programs and for the commands. It has only options that the Go client of every
-	// release accepts.
-	Go string
-}
+// GroupURL returns the URL for the clients of the group that WriteGroup configures.
+func GroupURL() string { return ClientURL(groupClients, OfferedInactivityMs) }
 
-// GroupURLs returns the URLs for the clients of the group that WriteGroup configures.
-func GroupURLs() URLs { return ClientURLs(groupClients, OfferedInactivityMs) }
-
-// ClientURLs returns the URLs for a list of brokers with this inactivity limit.
+// ClientURL returns the failover: URL for a list of brokers with this inactivity limit.
 //
 // Without connectionTimeout, a client waits 30 s for an address that does not answer. Without
 // soTimeout, ActiveMQ's client waits for ever in the TLS handshake with a frozen broker. But if a
 // read times out within a frame, that client takes the next byte for the start of a new frame. So
 // its inactivity monitor must close the connection first. The monitor checks once in each period,
 // and gives up at the third check after the last byte. One more second allows for a late timer.
-func ClientURLs(addresses string, inactivityMs int64) URLs {
-	url := "failover:(" + addresses + ")?nested.connectionTimeout=2000"
-	return URLs{Go: url, Java: fmt.Sprintf("%s&nested.soTimeout=%d", url, 3*inactivityMs+1000)}
+func ClientURL(addresses string, inactivityMs int64) string {
+	return fmt.Sprintf("failover:(%s)?nested.connectionTimeout=2000&nested.soTimeout=%d", addresses,
+		3*inactivityMs+1000)
 }
 
 // WriteGroup is Write for three members of a replicated store, with a new securityToken.

@@ -3,9 +3,7 @@ package target
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -20,21 +18,8 @@ type NetworkFlags struct {
 	AllBrokers bool `help:"@allBrokersFlag"`
 }
 
-// Entry is the broker through which a command reaches the others. It implements allbrokers.API.
-type Entry struct{ *Broker }
-
-// Open implements allbrokers.API.
-func (e Entry) Open(ctx context.Context, path string, body []byte, accept string,
-) (io.ReadCloser, error) {
-	answer, err := e.Client.Open(ctx, path, body, accept)
-	if errors.Is(err, errors.ErrUnsupported) {
-		err = fmt.Errorf("%w; for --all-brokers, upgrade it or select another broker", err)
-	}
-	return answer, err
-}
-
 // Entry returns one of the selected brokers, which must all belong to one network.
-func (f Flags) Entry(ctx context.Context) (Entry, error) {
+func (f Flags) Entry(ctx context.Context) (*Broker, error) {
 	if f.usesAdminURL() && len(f.Broker) == 0 {
 		return f.firstToAnswer(ctx)
 	}
@@ -45,29 +30,29 @@ func (f Flags) Entry(ctx context.Context) (Entry, error) {
 	}
 	brokers, err := f.FindAll(ctx)
 	if err != nil {
-		return Entry{}, err
+		return nil, err
 	}
 	brokers = Running(brokers)
 	i := slices.IndexFunc(brokers, func(a *Broker) bool { return a.Err == nil })
 	if i < 0 {
-		return Entry{}, brokers[0].Err
+		return nil, brokers[0].Err
 	}
 	if user := cmp.Or(login.User, os.Getenv("HOPWIRE_USER")); user != "" && brokers[i].URL == "" {
 		password, err := login.password()
 		if err != nil {
-			return Entry{}, err
+			return nil, err
 		}
 		brokers[i].SetLogin(user, password)
 	}
-	return Entry{brokers[i]}, checkOneNetwork(ctx, brokers[i], brokers)
+	return brokers[i], checkOneNetwork(ctx, brokers[i], brokers)
 }
 
 // firstToAnswer returns a host of the environment's cluster, without waiting for those that are
 // down.
-func (f Flags) firstToAnswer(ctx context.Context) (Entry, error) {
+func (f Flags) firstToAnswer(ctx context.Context) (*Broker, error) {
 	brokers, err := f.brokersAt(adminURLs())
 	if err != nil {
-		return Entry{}, err
+		return nil, err
 	}
 	canAsk := func(a *Broker) bool { return a.Err == nil && (!a.IsStarting() || a.Presence.Relays) }
 	pings, cancel := context.WithCancel(ctx)
@@ -79,13 +64,13 @@ func (f Flags) firstToAnswer(ctx context.Context) (Entry, error) {
 		}
 	})
 	if i := slices.IndexFunc(brokers, canAsk); i >= 0 {
-		return Entry{brokers[i]}, nil
+		return brokers[i], nil
 	}
 	if i := slices.IndexFunc(brokers, func(a *Broker) bool { return a.Err == nil }); i >= 0 {
-		return Entry{brokers[i]}, nil // its answer says what it waits for
+		return brokers[i], nil // its answer says what it waits for
 	}
 	_, err = StatusOfAll(ctx, brokers) // it only collects their errors
-	return Entry{}, cmp.Or(err, ctx.Err())
+	return nil, cmp.Or(err, ctx.Err())
 }
 
 // checkOneNetwork keeps a command from choosing between unrelated brokers by chance.

@@ -106,7 +106,7 @@ func SlaveAttention(ctx context.Context, a *Broker, s *manage.Status, local bool
 		unknown.Text = "the master's findings are unknown: " + err.Error()
 		unknown.Fix = ""
 		own = append(own, unknown)
-	case !a.masterIsAsked && operate.WaitsForMaster(s):
+	case !a.masterIsAsked && s.WaitKind == manage.WaitsForMaster:
 		own = append(own, unknown)
 	}
 	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}

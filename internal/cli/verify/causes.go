@@ -62,7 +62,7 @@ var (
 		Text: "A topic's message never reached a connected subscriber, although no client lost its" +
 			" connection.",
 		Fix: "Check that no link was down during the run, and that no pendingMessageLimitStrategy" +
-			" applies. In a loop with ActiveMQ or a Hopwire before 0.8.0, raise the networkTTL."}
+			" applies. In a loop with ActiveMQ, raise the networkTTL."}
 	replyRefused = &Cause{Code: "REPLY_REFUSED", Promise: "replies",
 		Text: "A broker refused a reply, although the requester and its temporary queue were there.",
 		Fix:  "Reply to an ordinary queue."}

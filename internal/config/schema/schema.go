@@ -87,7 +87,8 @@ type Property struct {
 	List     bool     // more than one is accepted
 	Status   Status
 	Doc      string
-	Gap      Gap // for Unsupported and worse
+	Gap      Gap  // for Unsupported and worse
+	Unlisted bool // it is accepted, but the reference leaves it out
 }
 
 // Element is a configuration element with its settings.

@@ -46,6 +46,16 @@ func (r Reason) Words() string { return r.text().Summary }
 // Releases returns the instruction that resolves the reason, or "".
 func (r Reason) Releases() string { return r.text().Fix }
 
+// Commands returns the command lines in Releases that must be given a broker in a network.
+func (r Reason) Commands() []string { return reasonCommands[r] }
+
+var reasonCommands = map[Reason][]string{
+	Paused:   {"hopwire resume QUEUE"},
+	IDReused: {"hopwire retry QUEUE"},
+	GaveUp:   {"hopwire connector start NAME"},
+	Orphaned: {"hopwire adopt-durable CLIENT NAME"},
+}
+
 var consumerReasons = []ReasonText{
 	{NoConsumer, "no consumer",
 		"connect a consumer here, or on a broker that a bridge leads to",

@@ -166,9 +166,6 @@ func (b *broker) roundTrip(ctx context.Context, path string, body []byte, accept
 	defer response.Body.Close()
 	problem := ProblemError(status, readProblem(response))
 	switch {
-	case b.isLocal && status == http.StatusNotFound:
-		return nil, message.Errorf(message.Unavailable, "the master of this group runs an older release;"+
-			" upgrade it")
 	case b.isLocal:
 		return nil, problem
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:

@@ -3,8 +3,6 @@ package control
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -18,7 +16,7 @@ type APIServer interface {
 }
 
 // Open implements allbrokers.API. A slave of a group answers the routes about all brokers itself,
-// so the prefix of Master is not used. The error is errors.ErrUnsupported if the route is unknown.
+// so the prefix of Master is not used.
 func (c *Client) Open(ctx context.Context, path string, body []byte, accept string,
 ) (io.ReadCloser, error) {
 	method := http.MethodGet
@@ -41,15 +39,8 @@ func (c *Client) Open(ctx context.Context, path string, body []byte, accept stri
 	}
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxFailureBytes)) // the status is enough
-	// The HTTP port of a released broker answers an unknown route with a problem that says so.
-	isProblem := resp.Header.Get("Content-Type") == "application/problem+json"
-	if resp.StatusCode == http.StatusNotFound && (!isProblem || bytes.Contains(text, noSuchPath)) {
-		return nil, fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
-	}
 	return nil, allbrokers.ProblemError(resp.StatusCode, text)
 }
-
-var noSuchPath = []byte(`"detail":"no such path`)
 
 // SetLogin gives the client of a control socket a login, which the broker passes to other brokers.
 func (c *Client) SetLogin(user, password string) { c.login = url.UserPassword(user, password) }

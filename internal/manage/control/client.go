@@ -240,8 +240,6 @@ func (c *Client) errorOfResponse(resp *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxFailureBytes)) // the status is enough
 	understood := json.Unmarshal(text, &f) == nil && f.Error != ""
 	switch unidentified := c.URL != "" && c.Name == c.URL; {
-	case !understood && !unidentified && resp.StatusCode == http.StatusNotFound: // no such route
-		return fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
 	case unidentified, !understood && c.URL != "":
 		return c.errRefused(resp, text)
 	case !understood:

@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"strconv"
 
@@ -38,16 +37,8 @@ func (c *Client) Destinations(ctx context.Context, query operate.DestinationQuer
 // Durables implements operate.Queries.
 func (c *Client) Durables(ctx context.Context) (manage.List[manage.Subscription], error) {
 	all, err := get[manage.List[manage.Subscription]](ctx, c, queryTimeout, "/durables", tooBusy)
-	if err == nil {
-		return *all, nil
-	}
-	if !errors.Is(err, errors.ErrUnsupported) {
-		return nil, err
-	}
-	// Released brokers have their subscriptions only in the status.
-	status, err := c.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return status.Subscriptions, nil
+	return *all, nil
 }

@@ -29,7 +29,7 @@ func (c *Client) Attention(ctx context.Context, q operate.AttentionQuery,
 	return get[operate.NetworkAttention](ctx, c, queryTimeout, "/attention?"+query, tooBusy)
 }
 
-// peerTimeoutKey carries operate.PeerTimeout in milliseconds. Hopwire 0.6.0 and older ignore it.
+// peerTimeoutKey carries operate.PeerTimeout in milliseconds.
 const peerTimeoutKey = "peerTimeoutMs"
 
 func encodeWithPeerTimeout(ctx context.Context, q url.Values) string {

@@ -8,8 +8,7 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// filteredPath takes the requests that have a MessageFilter. An older broker would ignore the
-// filter at /messages, and move or delete the whole queue.
+// filteredPath takes the requests that have a MessageFilter. The route /messages ignores it.
 const filteredPath = "/messages/filtered"
 
 func serveDeadLetters(ctx context.Context, ops operations, q url.Values) (any, error) {

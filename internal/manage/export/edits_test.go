@@ -104,7 +104,7 @@ func TestABadFileIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-// 0.7.0 sent each of these lines, so none may be refused.
+// The last release sends each of these lines, so none may be refused.
 func TestEntriesOfTheHeadersAreAppliedAndNeverRefused(t *testing.T) {
 	for entries, want := range map[string]string{
 		`"JMSCorrelationId":"c1","customer":"ann","n":2,"JMSMessageID":"ID:1"}`: "c1" +

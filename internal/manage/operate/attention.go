@@ -36,7 +36,7 @@ type NetworkAttention struct {
 	Attention
 	Brokers    manage.List[string]     `json:"brokers"` // the one that was asked first
 	Unanswered manage.List[Unanswered] `json:"unanswered"`
-	// ByCause has the same findings, merged. It is nil before release 0.8.0.
+	// ByCause has the same findings, merged.
 	ByCause *ByCause `json:"byCause,omitempty"`
 }
 
@@ -321,20 +321,6 @@ func MergeAttention(all []*NetworkAttention) *NetworkAttention {
 	out.Unanswered = slices.CompactFunc(out.Unanswered,
 		func(x, y Unanswered) bool { return x.Broker == y.Broker })
 	return out
-}
-
-// attentionOfReleased derives what it can from the report of Hopwire 0.3.0 or earlier.
-func attentionOfReleased(broker string, r *MapReport) *Attention {
-	a := &Attention{}
-	for _, p := range firstOf(r.Problems, MaxSharedFindings) {
-		a.Add(Finding{Severity: manage.Critical, Broker: broker, Part: p.Part, Text: p.Text})
-	}
-	if n := r.Counts.Unconsumed; n > 0 {
-		a.Add(Finding{Severity: manage.Warning, Broker: broker, Part: "broker",
-			Text: plural.Of(n, "queue") + plural.Form(n, " has", " have") + " messages and no consumer",
-			Fix:  "see hopwire status on that broker; from version 0.4.0 on it names them here"})
-	}
-	return a
 }
 
 func firstOf[S ~[]E, E any](list S, n int) S { return list[:min(len(list), n)] }

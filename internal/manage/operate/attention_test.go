@@ -19,10 +19,3 @@ func TestAPeerCanNeitherHideFindingsNorSpeakForAnotherBroker(t *testing.T) {
 		t.Errorf("%d warnings, from %+v to %+v", all.Warnings, first, last)
 	}
 }
-
-func TestAReleasedBrokerWithUnconsumedQueuesIsNotShownAsHealthy(t *testing.T) {
-	m := JoinViews([]View{{ID: "1", Name: "old", Report: &MapReport{Counts: Counts{Unconsumed: 2}}}})
-	if a := m.Brokers[0].Report.Attention; a.Warnings != 1 {
-		t.Errorf("got %+v", a)
-	}
-}

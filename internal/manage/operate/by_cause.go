@@ -59,9 +59,6 @@ func MergeByCause(a *NetworkAttention, mustSelect bool) *ByCause {
 	out := &ByCause{}
 	for _, g := range groupByCause(a) {
 		m := g.merge()
-		if len(m.Commands) == 0 {
-			m.Commands = commandsOfReleased(m.Fix)
-		}
 		if mustSelect || len(m.Brokers) > 1 {
 			m.Fix, m.Commands = SelectBrokers(m.Fix, m.Commands, m.Brokers)
 		}

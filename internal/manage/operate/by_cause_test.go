@@ -62,12 +62,3 @@ func TestFindingsAreMergedOnlyIfTheyShareACause(t *testing.T) {
 		}
 	}
 }
-
-func TestTheCommandsOfAnOlderBrokerGetTheirBrokersToo(t *testing.T) {
-	a := &NetworkAttention{Brokers: []string{"a", "b"}}
-	a.Add(Finding{Severity: manage.Notice, Broker: "b", Part: DestinationPart, Subject: "queue://q",
-		Fix: "run hopwire resume q"})
-	if got := MergeByCause(a, true).Findings[0].Fix; got != "run hopwire resume --broker b q" {
-		t.Errorf("the fix is %q", got)
-	}
-}

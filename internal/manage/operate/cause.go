@@ -81,7 +81,7 @@ func diagnose(brokers []Whereabouts, withSends bool) *Cause {
 	d := diagnosis{byName: map[string]*Whereabouts{}}
 	weight := normal
 	for i := range brokers {
-		w := new(brokers[i])
+		w := &brokers[i]
 		d.byName[w.Broker] = w
 		if w.ConsumerCount > 0 {
 			d.consuming = append(d.consuming, w.Broker)
@@ -89,7 +89,6 @@ func diagnose(brokers []Whereabouts, withSends bool) *Cause {
 		if w.Explanation == nil {
 			continue
 		}
-		w.Explanation = withValues(w.Explanation)
 		for j := range w.Explanation.Rows {
 			row := &w.Explanation.Rows[j]
 			if row.FlowControl && !withSends {

@@ -88,7 +88,7 @@ func checkSpace(s *manage.Status) []Finding {
 	fix := message.StoreFull.Releases()
 	f := Finding{Part: "store", Reason: string(message.StoreFull), Text: "the store is full",
 		Fix: fix, healthProblem: "it is full; " + fix}
-	// A database or a group can be full without a known size, and released versions have no rows.
+	// A database or a group can be full without a known size.
 	if s.Persistent && !isAtLimit(s, message.StoreFull) {
 		f.Severity = manage.Critical
 	}

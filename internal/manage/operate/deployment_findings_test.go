@@ -14,7 +14,7 @@ func TestAHostThatIsBehindItsOwnClusterIsAFinding(t *testing.T) {
 		{Number: 8, ID: "parallel", Cluster: "prod", TimeMs: 1},
 		{Number: 8, ID: "new", Cluster: "prod", TimeMs: 2, Edited: true},
 		{Number: 3, ID: "linked", Cluster: "shop"},
-		nil, // an older release
+		nil, // it was set up by hand
 	}
 	var group manage.Group
 	var mesh Map

@@ -28,7 +28,7 @@ const (
 
 // FindingsOf returns what needs attention in a broker's own parts, its limits and its bridges.
 func FindingsOf(s *manage.Status) (all []Finding) {
-	if s.Waits != "" && WaitsForMaster(s) && s.Group == nil {
+	if s.Waits != "" && s.WaitKind == manage.WaitsForMaster && s.Group == nil {
 		return nil // a slave does what it should
 	}
 	all = slices.DeleteFunc(check(s), func(f Finding) bool { return f.Severity == "" })
@@ -127,6 +127,7 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		reason := message.Reason(flow.Blocked)
 		f.Text = joinClauses(reason.Words(), ": ", flow.BlockedText)
 		f.Fix = reason.Releases()
+		f.Commands = reason.Commands()
 		if reason == message.RemoteSilent && b.Hopwire {
 			f.Absent = peer
 			f.AwayMs = b.SilentMs

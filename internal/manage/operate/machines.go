@@ -11,7 +11,7 @@ type Machine struct {
 	Version   string `json:"version,omitempty"` // of Hopwire; "" if the member was never heard
 	// Deployment is nil unless hopwire deploy has installed the machine's files.
 	Deployment *manage.Deployment `json:"deployment,omitempty"`
-	// Load is nil for a member that cannot be reached, or runs Hopwire 0.6.0 or older.
+	// Load is nil for a member that cannot be reached.
 	Load *MachineLoad `json:"load,omitempty"`
 }
 

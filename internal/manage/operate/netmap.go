@@ -43,18 +43,17 @@ type MapReport struct {
 	Busiest manage.List[MapQueue] `json:"busiest"`
 	// Attention has at most MaxSharedFindings findings. It is set in each report of a Map.
 	Attention *Attention `json:"attention,omitempty"`
-	// Paused is nil if the broker is of release 0.6.0 or older.
+	// Paused names the queues that an operator has paused.
 	Paused *PausedQueues `json:"paused,omitempty"`
-	// Console is "" if the broker has no HTTP port, withholds it, or is older than 0.3.0.
+	// Console is "" if the broker has no HTTP port, or withholds it.
 	Console ConsoleURL `json:"console,omitempty"`
 	// Deployment is that of the broker's Status.
 	Deployment *manage.Deployment `json:"deployment,omitempty"`
-	// Machines is that of its Overview. It is empty if the broker withholds it, as it does Console,
-	// or runs 0.6.0 or older.
+	// Machines is that of its Overview. It is empty if the broker withholds it, as it does Console.
 	Machines []Machine `json:"machines,omitempty"`
 	// Topics has some of the topics that its clients use.
 	Topics []inspect.TopicUse `json:"topics,omitempty"`
-	// Volatile means that the broker has no store. It is false before release 0.9.0.
+	// Volatile means that the broker has no store.
 	Volatile bool `json:"volatile,omitempty"`
 }
 

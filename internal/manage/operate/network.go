@@ -79,7 +79,7 @@ type Whereabouts struct {
 	Explanation   *manage.Explanation `json:"explanation,omitempty"`
 	// NoAdvisories means that the broker has advisorySupport="false".
 	NoAdvisories bool `json:"noAdvisories,omitempty"`
-	// Topic is nil for a queue, and before release 0.9.0.
+	// Topic is nil for a queue.
 	Topic *inspect.TopicUse `json:"topic,omitempty"`
 }
 

@@ -48,44 +48,30 @@ func TestOnAHubTheCauseIsTheBridgeThatIsDown(t *testing.T) {
 	}
 }
 
-// Each case is what a broker reports today, in words that no release has used, and what 0.2.0
-// reports of the same state.
-func TestTheCauseComesFromValuesAndForReleasedBrokersFromTheirWording(t *testing.T) {
+// The reports use words that no broker uses, so that the cause cannot come from their wording.
+func TestTheCauseComesFromValues(t *testing.T) {
 	const idle = `"rows":[{"reason":"NO_CONSUMER","count":1}],`
-	for _, c := range []struct {
-		today, released string
-		want            Cause
-	}{
-		{`"rows":[{"reason":"MEMORY_FULL","who":"x","flowControl":true}]`,
-			`"rows":[{"reason":"MEMORY_FULL","who":"sends blocked by flow control"}]`,
-			Cause{Reason: "PAUSED"}},
-		{`"rows":[{"reason":"REPLAY_OFF","count":1,"remark":"x","fix":"do"}]`,
-			`"rows":[{"reason":"REPLAY_OFF","count":1,"remark":"x; to let messages return to it, do"}]`,
-			Cause{Reason: "REPLAY_OFF", Fix: "do; a change in the file takes effect when you " +
-				manage.RestartAdvice("a")}},
-		{idle + `"hints":["x"],"advice":[{"text":"why","fix":"do"}]`, idle + `"hints":["why; do"]`,
-			Cause{Reason: "NO_CONSUMER", Details: "why", Fix: "do"}},
-		{idle + `"ways":[{"reason":"EXCLUDED","text":"x; y","advice":{"text":"a; b","fix":"do"}}]`,
-			idle + `"ways":[{"reason":"EXCLUDED","text":"a; b; do"}]`,
-			Cause{Reason: "EXCLUDED", Details: "a; b",
-				Fix: "connect a consumer; only if the consumers are meant to be on the peer, do"}},
-		{idle + `"refused":[{"right":"write"},{"right":"read","isBridge":true},` +
-			`{"right":"read","releases":"do"}]`,
-			idle + `"refused":[{"what":"write to Q"},{"what":"read from Q","who":"bridge to b"},` +
-				`{"what":"read from Q","releases":"do"}]`,
-			Cause{Reason: "DENIED", Fix: "do"}},
+	for report, want := range map[string]Cause{
+		`"rows":[{"reason":"MEMORY_FULL","who":"x","flowControl":true}]`: {Reason: "PAUSED"},
+		`"rows":[{"reason":"REPLAY_OFF","count":1,"remark":"x","fix":"do"}]`: {Reason: "REPLAY_OFF",
+			Fix: "do; a change in the file takes effect when you " + manage.RestartAdvice("a")},
+		idle + `"hints":["x"],"advice":[{"text":"why","fix":"do"}]`: {Reason: "NO_CONSUMER",
+			Details: "why", Fix: "do"},
+		idle + `"ways":[{"reason":"EXCLUDED","text":"x; y","advice":{"text":"a; b","fix":"do"}}]`: {
+			Reason: "EXCLUDED", Details: "a; b",
+			Fix: "connect a consumer; only if the consumers are meant to be on the peer, do"},
+		idle + `"refused":[{"right":"write"},{"right":"read","isBridge":true},` +
+			`{"right":"read","releases":"do"}]`: {Reason: "DENIED", Fix: "do"},
 	} {
-		for _, report := range []string{c.today, c.released} {
-			var x manage.Explanation
-			if err := json.Unmarshal([]byte("{"+report+"}"), &x); err != nil {
-				t.Fatal(err)
-			}
-			x.Rows = append(x.Rows, manage.ExplanationRow{Reason: "PAUSED"}) // wins only over a lighter row
-			got := Diagnose([]Whereabouts{{Broker: "a", Explanation: &x}})
-			if got.Reason != c.want.Reason || got.Details != c.want.Details || got.Fix != c.want.Fix ||
-				!strings.HasPrefix(got.Text, got.Summary) || !strings.HasSuffix(got.Text, got.Details) {
-				t.Errorf("%s: got %+v, want %+v", report, got, c.want)
-			}
+		var x manage.Explanation
+		if err := json.Unmarshal([]byte("{"+report+"}"), &x); err != nil {
+			t.Fatal(err)
+		}
+		x.Rows = append(x.Rows, manage.ExplanationRow{Reason: "PAUSED"}) // wins only over a lighter row
+		got := Diagnose([]Whereabouts{{Broker: "a", Explanation: &x}})
+		if got.Reason != want.Reason || got.Details != want.Details || got.Fix != want.Fix ||
+			!strings.HasPrefix(got.Text, got.Summary) || !strings.HasSuffix(got.Text, got.Details) {
+			t.Errorf("%s: got %+v, want %+v", report, got, want)
 		}
 	}
 }

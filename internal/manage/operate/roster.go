@@ -13,7 +13,7 @@ type RosterEntry struct {
 	Name string `json:"name"`
 	// Silent says why the broker has not described itself, with the fix. It is "" if it has.
 	Silent string `json:"silent,omitempty"`
-	// Unmanageable means that it is ActiveMQ, is of an older release, or has never been reached.
+	// Unmanageable means that it is ActiveMQ, or has never been reached.
 	Unmanageable bool `json:"unmanageable,omitempty"`
 	// Linked means that it belongs to another cluster: each way to it crosses a connector that
 	// hopwire init --link has written.

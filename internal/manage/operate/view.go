@@ -104,9 +104,9 @@ func JoinViews(views []View) Map {
 	j := joiner{brokers: map[string]MapBroker{}, names: uniqueNames(views), back: map[[3]string]Flow{}}
 	for i, v := range views {
 		name := j.name(v.ID, v.Name)
-		if r := v.Report; r != nil && r.Attention == nil {
+		if r := v.Report; r != nil && r.Attention == nil { // a peer's report may lack any field
 			v.Report = new(*r)
-			v.Report.Attention = attentionOfReleased(name, r)
+			v.Report.Attention = &Attention{}
 		}
 		j.brokers[name] = MapBroker{Name: name, Kind: "hopwire", Asked: true, Local: i == 0,
 			Report: v.Report}

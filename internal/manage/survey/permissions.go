@@ -259,7 +259,7 @@ func redactExplanation(x *manage.Explanation) {
 		switch row := &x.Rows[i]; message.Reason(row.Reason) {
 		case message.StoreFull, message.DestinationFull: // its fix names what fills the store
 			row.Releases = message.Reason(row.Reason).Releases()
-			row.Commands = nil
+			row.Commands = manage.NewCommandLines(message.Reason(row.Reason).Commands())
 		case message.SelectorNoMatch: // its remark may quote a property
 			if row.Address != "" {
 				row.Remark = ""

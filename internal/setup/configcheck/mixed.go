@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/setup/topology"
 )
 
-// noteMixedNetwork says what a link to ActiveMQ or an older Hopwire lacks. It is a note and no
+// noteMixedNetwork says what a link to ActiveMQ lacks. It is a note and no
 // finding, because a file does not show which program its peers run, or will run.
 func (r *Report) noteMixedNetwork() {
 	var unknown []string
@@ -22,15 +22,15 @@ func (r *Report) noteMixedNetwork() {
 		return
 	}
 	note := []string{
-		"In a mixed network, these work only between Hopwire brokers of 0.3.0 or later:",
+		"In a mixed network, these work only between Hopwire brokers:",
 		"network-wide retained messages, MQTT client ids and sessions, shared subscriptions as one",
 		"group, and the return of forwarded jobs to an idle worker.",
-		"The files do not show which brokers run ActiveMQ or an older Hopwire."}
+		"The files do not show which brokers run ActiveMQ."}
 	if len(unknown) > 0 {
 		note = append(note, "Peers without a file here: "+listOf(unknown, maxListed)+".")
 	}
 	if slices.ContainsFunc(r.network.Nodes, hasCopyRule) {
-		note = append(note, "ActiveMQ and Hopwire before 0.6.0 copy a message again if they have the",
+		note = append(note, "ActiveMQ copies a message again if it has the",
 			"same mirror, or the same composite that keeps the original.")
 	}
 	var serving []string
@@ -41,7 +41,7 @@ func (r *Report) noteMixedNetwork() {
 	}
 	if len(serving) > 0 {
 		note = append(note, fmt.Sprintf("Brokers that serve MQTT: %s.", listOf(serving, maxListed)),
-			"Do not let a load balancer move MQTT clients to or from ActiveMQ or an older Hopwire.")
+			"Do not let a load balancer move MQTT clients to or from ActiveMQ.")
 	}
 	r.Notes = append(r.Notes, strings.Join(note, "\n"))
 }

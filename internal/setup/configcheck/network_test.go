@@ -264,13 +264,13 @@ func TestEveryNetworkGetsTheNoteOnMixedNetworks(t *testing.T) {
 		ending  string // of the note; "" for none
 	}{
 		{[]testBroker{a()}, ""},
-		{[]testBroker{a(to("b", duplex)), b()}, "run ActiveMQ or an older Hopwire."},
+		{[]testBroker{a(to("b", duplex)), b()}, "run ActiveMQ."},
 		{[]testBroker{a(to("old", duplex))}, "Peers without a file here: tcp://old:61616."},
-		{[]testBroker{devices}, "move MQTT clients to or from ActiveMQ or an older Hopwire."},
+		{[]testBroker{devices}, "move MQTT clients to or from ActiveMQ."},
 	} {
 		note := strings.Join(checkNetwork(t, false, test.brokers...).Notes, "")
 		if !strings.HasSuffix(note, test.ending) ||
-			strings.Contains(note, "0.3.0 or later") != (test.ending != "") {
+			strings.Contains(note, "only between Hopwire brokers") != (test.ending != "") {
 			t.Errorf("the note is %q, want the ending %q", note, test.ending)
 		}
 	}

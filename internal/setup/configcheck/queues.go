@@ -94,7 +94,7 @@ func (r *Report) checkQueues() {
 	for _, n := range r.network.Nodes {
 		r.reportNoReplay(Risk, n, facts.stranding[n], "stay there")
 		r.reportNoReplay(Differs, n, facts.returning[n],
-			"follow it back to Hopwire brokers, but not to ActiveMQ or an older Hopwire")
+			"follow it back to Hopwire brokers, but not to ActiveMQ")
 		for _, c := range n.Networks {
 			r.reportLowTTL(c, facts.tooShort[c])
 		}

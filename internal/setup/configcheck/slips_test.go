@@ -79,7 +79,7 @@ func TestASlipInAnyFileIsOneRiskAndTheFileIsStillServed(t *testing.T) {
 				risks = append(risks, f.Line())
 			}
 			if f.Level == Risk && !f.StrictOnly {
-				t.Errorf("with %q: the risk fails check --production, which 0.5.0 passed", c.now)
+				t.Errorf("with %q: the risk fails check --production, which the last release passed", c.now)
 			}
 		}
 		got := strings.Join(risks, "\n")

@@ -76,7 +76,7 @@ var suggestions = []struct {
 	{Suggestion{Setting: "deliverCopiedIds",
 		Edit: `set deliverCopiedIds="false" and sendReusedIdToDLQ="false" for a destination to which` +
 			` consumers forward whole messages`,
-		Effect: "as in 0.6.0, a forward that is repeated with other contents is dropped, and not" +
+		Effect: "a forward that is repeated with other contents is dropped, and not" +
 			" delivered with the redelivered flag",
 		Price: "the parts of a split message, retries, and any other message with a known id are" +
 			" dropped there"},

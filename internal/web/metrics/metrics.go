@@ -49,9 +49,6 @@ func New(subject operate.Subject) http.Handler {
 	process := prometheus.NewRegistry()
 	process.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	// Earlier releases had this metric from the library, which has dropped it.
-	process.MustRegister(prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "go_memstats_lookups_total", Help: "Always 0, because Go does not count lookups."}))
 	return &handler{subject: subject, process: process}
 }
 

@@ -55,7 +55,7 @@ ports:
   ws: 0
 
 # In the modes failover and replicated, OpenWire clients and bridges leave a master that has been
-# unresponsive for two to three times this many milliseconds; those of Hopwire 0.3.0 after once that time.
+# unresponsive for two to three times this many milliseconds.
 # Keep nested.soTimeout in the Java clients' URL at three times this value plus 1000.
 offeredInactivityDuration: 2000
 
@@ -64,7 +64,7 @@ offeredInactivityDuration: 2000
 electionTimeout: null
 
 # In the mode replicated, every pod takes clients, and a slave passes them on to the master. The
-# Service then selects all pods, and they need no permissions in Kubernetes. It needs an image from 0.6.0.
+# Service then selects all pods, and they need no permissions in Kubernetes.
 relayClients: false
 
 service:
@@ -98,10 +98,10 @@ mesh:
   # The backlog of a durable subscriber follows it to another pod. false turns roamingClients off too.
   followDurable: true
   # A queue's messages stay on their pod while its consumers keep up, so that more pods carry more
-  # load. With false, the pods take turns. It needs an image after 0.6.0.
+  # load. With false, the pods take turns.
   preferLocalConsumers: false
   # A pod whose volume has stalled closes its clients and its links, if another pod is healthy. With
-  # false, it only stops being ready. It needs an image after 0.6.0.
+  # false, it only stops being ready.
   leaveOnDiskStall: false
   # How many milliseconds unconfirmed messages wait for a pod that has vanished, or "never" for no
   # limit. They are then delivered elsewhere, and twice if that pod had stored them.
@@ -139,8 +139,7 @@ metrics:
     labels: {}
 
 jmx:
-  # Serves JMX on port 1099 of each pod, to the users admin and metrics of the console. It needs an
-  # image from 0.8.0.
+  # Serves JMX on port 1099 of each pod, to the users admin and metrics of the console.
   enabled: false
   # The host that JMX clients are told to connect to, such as localhost for kubectl port-forward with
   # TLS. The default is the address that a client has reached, or with TLS the pod's name.

@@ -153,7 +153,6 @@ tests:
   - name: each reason of a finding has its own alert, and a notice has none
     interval: 1m
     input_series:
-      - {series: 'hopwire_findings{instance="a", severity="warning"}', values: 1x20}
       - {series: 'hopwire_findings_by_reason{instance="a", severity="warning", reason="DENIED"}', values: 1x20}
       - {series: 'hopwire_findings_by_reason{instance="a", severity="notice", reason="PAUSED"}', values: 1x20}
     promql_expr_test:

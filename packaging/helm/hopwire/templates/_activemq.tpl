@@ -26,9 +26,7 @@
       {{- range $name, $value := .Values.config.attributes }}
       {{ $name }}="{{ ternary (int64 $value) $value (kindIs "float64" $value) | toString | html }}"
       {{- end }}
-      {{- /* An image before 0.5.0 refuses roamingClients. */}}
-      {{- $isOlder := regexMatch "^v?0\\.[0-4]($|[^0-9])" (toString .Values.image.tag) }}
-      {{- $roams := and $mesh .Values.mesh.roamingClients .Values.mesh.followDurable (not $isOlder) }}
+      {{- $roams := and $mesh .Values.mesh.roamingClients .Values.mesh.followDurable }}
       {{- if and .Values.auth.rights (not (hasKey .Values.config.attributes "peerGroups")) }}
       peerGroups="brokers"
       {{- end }}

@@ -76,12 +76,6 @@ HOPWIRE_CLIENT_PASSWORD_{{ sha256sum .name | trunc 16 | upper }}
 {{- if and .Values.relayClients (ne .Values.mode "replicated") -}}
 {{- fail "relayClients needs the mode replicated" -}}
 {{- end -}}
-{{- if and .Values.relayClients (regexMatch "^v?0\\.[0-5]($|[^0-9])" (toString .Values.image.tag)) -}}
-{{- fail "relayClients needs an image.tag from 0.6.0" -}}
-{{- end -}}
-{{- if and (include "hopwire.servesJMX" .) (regexMatch "^v?0\\.[0-7]($|[^0-9])" (toString .Values.image.tag)) -}}
-{{- fail "jmx.enabled needs an image.tag from 0.8.0" -}}
-{{- end -}}
 {{- range $port := .Values.ports -}}
 {{- if and (include "hopwire.servesJMX" $) (eq (int $port) 1099) -}}
 {{- fail "jmx.enabled needs the port 1099; change it in ports" -}}
