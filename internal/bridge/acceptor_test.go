@@ -157,7 +157,7 @@ func TestADuplexLinkThatThePeerAbandonedIsClosed(t *testing.T) {
 		{"as nobody", network.Asker{Peer: "ID:a"}, gone, false, 1},
 	} {
 		w := newWorld(t, func(o *options.Options) { o.Duplex, o.RemoteUserName = true, "bridges" })
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.confirmLogin()
 		w.dial.receive(&message.ConnectionInfo{ID: "theirs"})
 		c.from.Peer = message.BrokerID(strings.Replace(string(c.from.Peer), "ID:a",
@@ -172,7 +172,7 @@ func TestADuplexLinkThatThePeerAbandonedIsClosed(t *testing.T) {
 func TestAQueryListsAllLinksToThePeer(t *testing.T) {
 	w := newWorld(t, nil)
 	w.local.inDoubt = inDoubtEntries(1)
-	_, l := accept(t, w, Hello{HopwireLevel: 1}, nil)
+	_, l := accept(t, w, Hello{HopwireLevel: network.OldestLevel}, nil)
 	sent := l.take()
 	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil || len(ask.Links) != 1 || ask.Links[0] != sent[0].(*message.ConnectionInfo).ID {
@@ -185,7 +185,7 @@ func TestAnAcceptorAnswersQueriesAndSendsItsOwn(t *testing.T) {
 	mine := inDoubtEntries(2)
 	w.local.inDoubt = mine[:1]
 	w.local.known[mine[1].Key.Key] = true
-	a, l := accept(t, w, Hello{HopwireLevel: 1, As: message.Principal{User: "u"}}, nil)
+	a, l := accept(t, w, Hello{HopwireLevel: network.OldestLevel, As: message.Principal{User: "u"}}, nil)
 	sent := l.take()
 	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil || len(ask.Keys) != 1 || a.Status().State != Resolving {
@@ -211,7 +211,7 @@ func TestAnAcceptorAnswersQueriesAndSendsItsOwn(t *testing.T) {
 
 func TestExcludedDestinationsAreAlsoRefusedInbound(t *testing.T) {
 	w := newWorld(t, nil)
-	a, l := accept(t, w, Hello{HopwireLevel: 1}, func(o *options.Options) {
+	a, l := accept(t, w, Hello{HopwireLevel: network.OldestLevel}, func(o *options.Options) {
 		o.Excluded = []message.Destination{queue("no")}
 	})
 	l.take()
@@ -272,7 +272,7 @@ func TestADuplexLinkOfAnotherUserStays(t *testing.T) {
 		info := message.BrokerInfo{ID: "ID:shop", Name: "shop", NetworkProperties: "name=NC\n"}
 		old := &fakeLink{}
 		by := func(user string) Hello {
-			return Hello{Remote: "at " + user, HopwireLevel: 1, As: message.Principal{User: user}}
+			return Hello{Remote: "at " + user, HopwireLevel: network.OldestLevel, As: message.Principal{User: user}}
 		}
 		a, err := w.manager.Accept(old, by("bridge"), &info)
 		if err != nil {

@@ -44,7 +44,7 @@ func TestExpirationsMoveWithThePeersClock(t *testing.T) {
 		{options.AdjustAlways, math.MaxInt64 / 2, math.MinInt64, 0, 0, 0, 0},
 	} {
 		w := newWorld(t, func(o *options.Options) { o.AdjustExpiration = c.adjust })
-		w.connect(Hello{HopwireLevel: 1, Clock: w.env.Wall() + c.hello})
+		w.connect(Hello{HopwireLevel: network.OldestLevel, Clock: w.env.Wall() + c.hello})
 		w.consume(1, "Q")
 		first := w.moved()
 		w.env.advance(tick)

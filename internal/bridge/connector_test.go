@@ -137,7 +137,7 @@ func TestHalfAHandshakeIsRetried(t *testing.T) {
 		}, "by an operator"},
 		{"never answers about doubts", func(w *world) {
 			w.local.inDoubt = inDoubtEntries(1)
-			w.connect(Hello{HopwireLevel: 1})
+			w.connect(Hello{HopwireLevel: network.OldestLevel})
 			w.env.advance(queryTimeout)
 		}, "did not answer the query about messages in doubt"},
 	} {
@@ -148,7 +148,7 @@ func TestHalfAHandshakeIsRetried(t *testing.T) {
 			w.failedFor(c.name, c.error)
 		}
 		w.local.inDoubt = nil
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.confirmLogin()
 		w.state(Running)
 	}
@@ -156,12 +156,12 @@ func TestHalfAHandshakeIsRetried(t *testing.T) {
 
 func TestABridgeWithAWrongPasswordIsNeverRunning(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.state(Resolving)
 	w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{Message: "wrong password"}})
 	w.state(Backoff)
 	w.env.advance(w.waitOf())
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.state(Resolving)
 	w.consume(1, "Q") // the first sign that the login was good
 	w.state(Running)
@@ -182,7 +182,7 @@ func TestADuplexBridgeIsRunningOnceItsLoginIsAccepted(t *testing.T) {
 		},
 	} {
 		w := newWorld(t, func(o *options.Options) { o.Duplex = true })
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.state(Resolving)
 		w.dial.receive(sign(w))
 		if got := w.c.Status().State; got != Running {
@@ -190,8 +190,11 @@ func TestADuplexBridgeIsRunningOnceItsLoginIsAccepted(t *testing.T) {
 		}
 		w.dial.down(nil)
 		w.env.advance(w.waitOf())
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.env.advance(probeTimeout)
+		for range 2 { // the probe's round trip begins after that of the clock
+			w.dial.receive(&message.ControlCommand{Command: network.TimeReply(w.env.Wall())})
+		}
 		w.state(Degraded) // without any sign, the connector does not wait for ever
 	}
 }
@@ -493,7 +496,7 @@ func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
 		o.Discovered = true
 		o.InDoubtTimeout = options.NeverTimeout
 	})
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	if got := w.local.sub(t, "queue://Q").InDoubtTimeout; got != options.NeverTimeout {
 		t.Errorf("got %v", got)

@@ -193,7 +193,7 @@ func TestDrainingWaitsForAnswers(t *testing.T) {
 }
 
 func TestDrainingGivesUpOnASilentActiveMQ(t *testing.T) {
-	for _, level := range []int{0, 1} {
+	for _, level := range []int{0, network.OldestLevel} {
 		w := newWorld(t, nil)
 		w.connect(Hello{HopwireLevel: level})
 		w.consume(1, "Q")

@@ -47,7 +47,7 @@ var (
 	on      = network.Replay{WhenNoConsumers: true}
 	delayed = network.Replay{WhenNoConsumers: true, Delay: 3 * time.Second}
 	aware   = network.Replay{WhenNoConsumers: true, SelectorAware: true}
-	hop     = Hello{HopwireLevel: 1}
+	hop     = Hello{HopwireLevel: network.OldestLevel}
 	amq     = Hello{}
 )
 
@@ -314,7 +314,7 @@ func TestReachIsJudgedOnlyWherePathsAreShort(t *testing.T) {
 		{2, message.PathFold + 1, message.ReplayDelay},
 	} {
 		w := newWorld(t, func(o *options.Options) { o.MessageTTL, o.ConsumerTTL = 1, -1 })
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		far := consumer(1, "queue://Q")
 		far.BrokerPath = slices.Repeat([]message.BrokerID{"ID:far"}, c.consumer)
 		w.advise("Consumer.Queue.Q", far)
@@ -330,7 +330,7 @@ func TestReachIsJudgedOnlyWherePathsAreShort(t *testing.T) {
 
 func TestDecidingForANeighbourAllocatesNothing(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	for i, dest := range []string{"queue://Q", "topic://T"} {
 		w.consume(int64(i), dest)
 		s, c := w.local.sub(t, dest), &candidate{m: text(dest, 1)}

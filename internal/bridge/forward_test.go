@@ -104,7 +104,7 @@ func TestRefusedLoginSaysSo(t *testing.T) {
 	refuse := &message.ConnectionError{Exception: &message.Throwable{
 		Class: "java.lang.SecurityException", Message: "no"}}
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.dial.receive(refuse)
 	w.state(Backoff)
 	if got := w.c.Status().Error; !strings.Contains(got, "refused this bridge's login: no") {
@@ -131,7 +131,7 @@ func TestARefusedLoginSuggestsAFix(t *testing.T) {
 		w := newWorld(t, func(o *options.Options) {
 			o.Name, o.UserName, o.RemoteUserName = "NC", c.user, c.remote
 		})
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{Class: c.class,
 			Message: "no"}})
 		if got := w.c.Status().Error; !strings.HasSuffix(got, c.want) {
@@ -243,7 +243,7 @@ func TestARefusedForwardSuspendsOnlyItsDestination(t *testing.T) {
 func TestMessageThatCannotBeSentWaitsAlone(t *testing.T) {
 	for _, want := range []message.Reason{message.FrameTooBig, message.NotEncodable} {
 		w := newWorld(t, nil)
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.consume(1, "Q")
 		w.local.take()
 		w.deliver("queue://Q", 1, text("Q", 1))
@@ -322,7 +322,7 @@ func TestReplyToARequesterThatIsGone(t *testing.T) {
 
 func TestAClientMessageOfTypeAdvisoryIsSentSynchronously(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	m := text("Q", 1)
 	m.Type = "Advisory"
@@ -356,7 +356,7 @@ func TestBodiesAreCompressedOnceAndStaySo(t *testing.T) {
 
 func TestALinkWhosePeerDoesNotReadTakesNoMore(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	w.local.take()
 	sub := w.local.sub(t, "queue://Q")
@@ -382,12 +382,12 @@ func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
 		level         int
 		want          string
 	}{
-		{"dialled", false, true, 1, "Response " + own},
-		{"dialled, nobody waits", false, false, 1, "ConnectionError " + own},
+		{"dialled", false, true, network.OldestLevel, "Response " + own},
+		{"dialled, nobody waits", false, false, network.OldestLevel, "ConnectionError " + own},
 		{"dialled ActiveMQ", false, true, 0, "Response " + javas},
 		{"dialled ActiveMQ, nobody waits", false, false, 0, ""},
-		{"accepted", true, true, 1, "Response " + own},
-		{"accepted, nobody waits", true, false, 1, "ConnectionError " + own},
+		{"accepted", true, true, network.OldestLevel, "Response " + own},
+		{"accepted, nobody waits", true, false, network.OldestLevel, "ConnectionError " + own},
 		{"accepted ActiveMQ", true, true, 0, "Response " + javas},
 	} {
 		w := newWorld(t, func(o *options.Options) { o.Duplex = true })
@@ -432,7 +432,7 @@ func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
 
 func TestALossReportedByThePeerIsCountedWithItsReason(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.AlwaysSyncSend = false })
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{
 		Class: message.FrameTooBig.Class(), Message: "too big"}})

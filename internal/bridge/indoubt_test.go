@@ -25,7 +25,7 @@ func inDoubtEntries(n int) []network.InDoubtEntry {
 
 func TestAHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.deliver("queue://Q", 2, text("Q", 2))
@@ -38,7 +38,7 @@ func TestAHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
 		"unsubscribe queue://Q", "peer netB started=false"})
 	w.local.inDoubt = inDoubtEntries(700)
 	w.env.advance(time.Second)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.state(Resolving)
 	w.consume(1, "Q")
 	w.demands()
@@ -76,7 +76,7 @@ func TestMessagesThatAKilledPeerMayHaveDeliveredReturnAsSeen(t *testing.T) {
 	w := newWorld(t, nil)
 	w.lose()
 	w.env.advance(2 * time.Second)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.state(Resolving)
 	sent := w.link.take()
 	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
@@ -99,13 +99,13 @@ func TestMessagesSentToAnEarlierRunOfThePeerReturnAsSeen(t *testing.T) {
 		want        string
 	}{{7, 8, "maybe-seen 1"}, {7, 7, "was-not-taken 1"}, {0, 8, "was-not-taken 1"}} {
 		w := newWorld(t, nil)
-		w.connect(Hello{HopwireLevel: 1, HopwireRun: c.before})
+		w.connect(Hello{HopwireLevel: network.OldestLevel, HopwireRun: c.before})
 		w.consume(1, "Q")
 		w.deliver("queue://Q", 1, text("Q", 1))
 		w.dial.down(nil)
 		w.local.inDoubt = inDoubtEntries(1)
 		w.env.advance(2 * time.Second)
-		w.connect(Hello{HopwireLevel: 1, HopwireRun: c.now})
+		w.connect(Hello{HopwireLevel: network.OldestLevel, HopwireRun: c.now})
 		w.local.take()
 		w.answerQuery(false)
 		if log := w.local.take(); len(log) == 0 || log[0] != c.want {
@@ -123,7 +123,7 @@ func TestMessagesSentToSeveralRunsOfThePeerReturnAsSeen(t *testing.T) {
 	}{{7, 8, 8, "maybe-seen 1"}, {8, 7, 8, "maybe-seen 1"}, {7, 8, 7, "maybe-seen 1"},
 		{8, 8, 8, "was-not-taken 1"}} {
 		w := newWorld(t, nil)
-		w.connect(Hello{HopwireLevel: 1, HopwireRun: c.first})
+		w.connect(Hello{HopwireLevel: network.OldestLevel, HopwireRun: c.first})
 		w.consume(1, "Q")
 		w.deliver("queue://Q", 1, text("Q", 1))
 		other := w.second(c.second, func(*options.Options) {})
@@ -131,7 +131,7 @@ func TestMessagesSentToSeveralRunsOfThePeerReturnAsSeen(t *testing.T) {
 		other.down(nil)
 		w.local.inDoubt = inDoubtEntries(1)
 		w.env.advance(2 * time.Second)
-		w.connect(Hello{HopwireLevel: 1, HopwireRun: c.now})
+		w.connect(Hello{HopwireLevel: network.OldestLevel, HopwireRun: c.now})
 		w.local.take()
 		w.answerQuery(false)
 		if log := w.local.take(); len(log) == 0 || log[0] != c.want {
@@ -143,7 +143,7 @@ func TestMessagesSentToSeveralRunsOfThePeerReturnAsSeen(t *testing.T) {
 func TestTheSeenFlagIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
 	for _, reads := range []bool{true, false} {
 		w := newWorld(t, nil)
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.local.restarted = true
 		w.link.take()
 		w.dial.receive(&message.ControlCommand{Command: network.Control{Kind: network.Ask, ID: 5,
@@ -160,7 +160,7 @@ func TestTheSeenFlagIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
 
 func TestMessagesInDoubtAreReleasedWhenThePeerStaysDown(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.dial.down(nil)
@@ -178,7 +178,7 @@ func TestMessagesInDoubtAreReleasedWhenThePeerStaysDown(t *testing.T) {
 
 // lose leaves one message in doubt toward the peer.
 func (w *world) lose() {
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.dial.down(nil)
@@ -211,7 +211,7 @@ func TestTheInDoubtTimeoutWaitsForARunningQuery(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.InDoubtTimeout = 10 * time.Second })
 	w.lose()
 	w.env.advance(2 * time.Second)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.env.advance(15 * time.Second)
 	w.state(Resolving)
 	w.answerQuery(true)
@@ -245,7 +245,7 @@ func TestTheInDoubtTimeoutCountsFromThePeersLastAnswer(t *testing.T) {
 		if c.answer {
 			w.local.inDoubt = inDoubtEntries(network.MaxControlKeys + 1)
 		}
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.env.advance(c.linked - time.Millisecond)
 		if c.answer {
 			w.answerUnknown()
@@ -282,7 +282,7 @@ func (w *world) refuse() {
 }
 
 func TestAPeerThatRefusesTheLoginTookNothing(t *testing.T) {
-	for _, level := range []int{0, 1} {
+	for _, level := range []int{0, network.OldestLevel} {
 		w := newWorld(t, func(o *options.Options) {
 			o.StaticallyIncluded = []message.Destination{queue("Q")}
 		})
@@ -303,7 +303,7 @@ func TestARefusedLoginDoesNotEndAPeerOutage(t *testing.T) {
 	w.lose()
 	for w.env.Now < 2*w.c.opts.InDoubtTimeout {
 		w.env.advance(w.waitOf())
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.env.advance(10 * time.Millisecond)
 		w.refuse()
 		w.local.take()
@@ -334,7 +334,7 @@ func (w *world) linked(c *Connector, run int64) *fakeDial {
 	c.Start()
 	d := w.dialer.last()
 	d.link = &fakeLink{}
-	d.up(d.link, Hello{Remote: "netB:61617", HopwireLevel: 1, HopwireRun: run})
+	d.up(d.link, Hello{Remote: "netB:61617", HopwireLevel: network.OldestLevel, HopwireRun: run})
 	info := peerInfo
 	d.receive(&info)
 	w.env.settle()
@@ -359,7 +359,7 @@ func TestTheLongestInDoubtTimeoutOfTheLostLinksApplies(t *testing.T) {
 		{time.Minute, time.Hour, time.Hour}, {time.Hour, time.Minute, time.Hour},
 	} {
 		w := newWorld(t, func(o *options.Options) { o.InDoubtTimeout = c.first })
-		w.connect(Hello{HopwireLevel: 1})
+		w.connect(Hello{HopwireLevel: network.OldestLevel})
 		w.consume(1, "Q")
 		w.deliver("queue://Q", 1, text("Q", 1))
 		d := w.second(0, func(o *options.Options) { o.InDoubtTimeout = c.second })
@@ -395,7 +395,7 @@ func TestALinkThatOnlyQueriedDoesNotExtendTheTimeout(t *testing.T) {
 func TestAnInboundPeerNeverReplacesAnother(t *testing.T) {
 	w := newWorld(t, nil)
 	shop := func(id message.BrokerID, remote string) *Acceptor {
-		a, err := w.manager.Accept(&fakeLink{}, Hello{Remote: remote, HopwireLevel: 1},
+		a, err := w.manager.Accept(&fakeLink{}, Hello{Remote: remote, HopwireLevel: network.OldestLevel},
 			&message.BrokerInfo{ID: id, Name: "localhost", NetworkProperties: "name=NC\n"})
 		if err != nil {
 			t.Fatal(err)
@@ -509,7 +509,7 @@ func TestAnActiveMQPeerIsNotQueried(t *testing.T) {
 // reclaiming returns a forwarded message whose consumer has left, and the query about it.
 func reclaiming(t *testing.T) (w *world, m *message.Message, ask network.Control) {
 	w = newWorld(t, func(o *options.Options) { o.MessageTTL = 5 })
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "queue://Q")
 	w.link.take()
 	w.deliver("queue://Q", 1, pathed("queue://Q", "ID:far"))

@@ -53,7 +53,7 @@ func TestInvalidDataFromAPeerIsCountedAndLeavesNoState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, nil)
-			w.connect(Hello{HopwireLevel: 1})
+			w.connect(Hello{HopwireLevel: network.OldestLevel})
 			w.consume(0, "Q")
 			for n := range int64(100) {
 				c.lie(w, n+1)
@@ -77,7 +77,7 @@ func TestInvalidDataFromAPeerIsCountedAndLeavesNoState(t *testing.T) {
 
 func TestRoutesOfAPeerAreBoundedInWeightAndGoWithItsLink(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	for n := range int64(200) {
 		w.advertiseRoute(n, math.MaxInt32-1, message.BrokerID(fmt.Sprint("ID:", n/2)))
 	}
@@ -109,7 +109,7 @@ func TestALinkRoutesOnlyIfNobodyGaveATTLAndBothCan(t *testing.T) {
 	for _, c := range []struct {
 		level        int
 		asked, wants bool
-	}{{1, true, true}, {0, true, false}, {1, false, false}} {
+	}{{network.OldestLevel, true, true}, {0, true, false}, {network.OldestLevel, false, false}} {
 		a, _ := accept(t, newWorld(t, nil), Hello{HopwireLevel: c.level},
 			func(o *options.Options) { o.Routed = c.asked })
 		if a.session.Status().Routed != c.wants {
@@ -120,7 +120,7 @@ func TestALinkRoutesOnlyIfNobodyGaveATTLAndBothCan(t *testing.T) {
 
 func TestNormalOperationCountsNoRefusals(t *testing.T) {
 	w := newWorld(t, nil)
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	for n, change := range []func(*message.ConsumerInfo){
 		func(c *message.ConsumerInfo) { c.Browser = true },
 		func(c *message.ConsumerInfo) { c.BrokerPath = []message.BrokerID{w.local.info.ID} },

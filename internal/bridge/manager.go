@@ -108,7 +108,7 @@ func (m *Manager) Lost() (out []History) {
 }
 
 // UnsurveyedConsumers returns at most limit consumers of a destination that are on or behind
-// ActiveMQ and older Hopwire peers.
+// ActiveMQ peers.
 func (m *Manager) UnsurveyedConsumers(d message.Destination, limit int) []network.RemoteConsumer {
 	return m.sessions.UnsurveyedConsumers(d, limit)
 }

@@ -32,7 +32,7 @@ func colored(color string, path ...message.BrokerID) candidate {
 
 func TestABridgesSubscriptionStandsForTheSelectorsBehindIt(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.ConsumerTTL, o.MessageTTL = -1, -1 })
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.behind(1, []message.BrokerID{"ID:netC"}, "color=red")
 	w.local.take()
 	f := w.local.sub(t, "queue://Q").Filter
@@ -134,7 +134,7 @@ func TestNoMessageIsSentTowardABrokerThatItHasVisited(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) {
 		o.ConsumerTTL, o.MessageTTL, o.ConduitNetworkQueueSubscriptions = -1, -1, true
 	})
-	w.connect(Hello{HopwireLevel: 1})
+	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.behind(1, []message.BrokerID{"ID:netD", "ID:netC"})
 	w.local.take()
 	f := w.local.sub(t, "queue://Q").Filter

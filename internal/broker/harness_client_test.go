@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // testClient is one connection and the output that it has received. It implements Outbox.
@@ -104,7 +105,7 @@ func (h *testBroker) connect(id, clientID, user string, peer *message.BrokerInfo
 	g := &testClient{h: h}
 	level := 0
 	if peer != nil {
-		level = 1
+		level = network.OldestLevel
 	}
 	g.Connection = h.b.Connect(g, Remote{Address: "test", HopwireLevel: level}, nil)
 	if peer != nil {

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 const (
@@ -186,6 +187,11 @@ func (c *Connection) introduce(info *message.BrokerInfo) error {
 	if info.ID == "" || info.ID == c.b.rt.ID {
 		c.barred = message.Errorf(message.Protocol,
 			"the broker id %q of peer %q is empty or the same as this broker's", info.ID, info.Name)
+		c.reject("peer "+info.Name, c.conn.Identity("", ""), c.barred)
+		return c.barred
+	}
+	if err := network.CheckLevel(c.conn.Remote.HopwireLevel); err != nil {
+		c.barred = message.Errorf(message.Protocol, "bridge from %s: %w", info.Name, err)
 		c.reject("peer "+info.Name, c.conn.Identity("", ""), c.barred)
 		return c.barred
 	}

@@ -170,7 +170,7 @@ func TestLostInboundBridgeIsShownAsAway(t *testing.T) {
 func connectDuplexPeer(h *testBroker, id message.ConnectionID, clientID string,
 	p *message.BrokerInfo) {
 	g := &testClient{h: h}
-	g.Connection = h.b.Connect(g, Remote{Address: "test", HopwireLevel: 1},
+	g.Connection = h.b.Connect(g, Remote{Address: "test", HopwireLevel: network.OldestLevel},
 		func(*message.BrokerInfo) {})
 	p.Duplex = true
 	g.do(p)
@@ -210,7 +210,7 @@ func TestPeerWithEmptyOrOwnBrokerIDIsRefused(t *testing.T) {
 	for _, id := range []message.BrokerID{"", "ID:b"} {
 		h := startBroker(t, nil, nil)
 		g := &testClient{h: h}
-		g.Connection = h.b.Connect(g, Remote{Address: "test", HopwireLevel: 1}, nil)
+		g.Connection = h.b.Connect(g, Remote{Address: "test", HopwireLevel: network.OldestLevel}, nil)
 		if e := g.do(&message.BrokerInfo{ID: id, Name: "p", NetworkConnection: true}); e == nil {
 			t.Errorf("broker id %q is accepted as a peer", id)
 		}

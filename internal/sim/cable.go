@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // cable is the network path between two brokers, or between a client and a broker. All its sockets
@@ -86,7 +85,7 @@ func (e *end) hasCapacity() bool {
 
 // helloHeard returns bridge.Hello.Heard.
 func (e *end) helloHeard() func() bool {
-	if e.socket.level < network.RoamingLevel {
+	if e.socket.level == 0 {
 		return nil
 	}
 	return e.watchInput()

@@ -136,3 +136,6 @@ func (n *Node) Reconfigure(file *config.Config) {
 	n.cfg.File = file
 	n.options = n.cfg.options(n.ID())
 }
+
+// SetLevel changes NodeConfig.Level for the broker's later links, as an upgrade or a rollback does.
+func (n *Node) SetLevel(level int) { n.cfg.Level = level }

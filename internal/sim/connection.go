@@ -10,7 +10,6 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // dialTimeout is the longest time that a dial waits for an unreachable peer.
@@ -92,13 +91,7 @@ func (p *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
 func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
 	s := c.connect(p.node.cfg.Name, peer.cfg.Name)
-	level := network.PieceLevel
-	if p.node.cfg.Older || peer.cfg.Older {
-		level = network.BalanceLevel
-	}
-	if p.node.cfg.ActiveMQ || peer.cfg.ActiveMQ {
-		level = 0
-	}
+	level := min(p.node.level(), peer.level())
 	s.level = level
 	e := s.ends[0]
 	e.env, e.down = p.env, func(err error) { p.lose(e); down(err) }

@@ -1,10 +1,13 @@
 package sim_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"hopwire/internal/sim/group"
+	"hopwire/internal/store/replicated/member"
 )
 
 func standsBy(m *group.Machine) bool { return m.Status() != nil && m.Status().StandsBy }
@@ -86,4 +89,25 @@ func TestNeitherOfTwoRestartedSlavesStandsByWithoutTheirLink(t *testing.T) {
 	s.stays("neither stands by", 30*time.Second, func() bool { return !standsBy(a) && !standsBy(b) })
 	s.Heal()
 	s.expect("both stand by", 20*time.Second, func() bool { return standsBy(a) && standsBy(b) })
+}
+
+func TestAMemberOfATooOldReleaseIsShutOutUntilItIsUpgraded(t *testing.T) {
+	s := formed(t, group.Options{})
+	master, slaves := s.roles()
+	old := slaves[0]
+	old.Stop()
+	old.Version = "0.8.0"
+	old.Start()
+	s.expect("the master names the cure", 10*time.Second, func() bool {
+		return slices.ContainsFunc(master.Status().Members, func(m member.Info) bool {
+			return m.Condition == member.Unreachable && strings.Contains(m.Fault, "to 0.9.0 first")
+		})
+	})
+	s.confirms(time.Second)
+	slaves[1].Crash()
+	s.confirmsNothing(10 * time.Second)
+	old.Stop()
+	old.Version = "0.9.0"
+	old.Start()
+	s.confirms(20 * time.Second)
 }

@@ -28,7 +28,7 @@ import (
 type NodeConfig struct {
 	Name        string // one word; the broker's id is ID:name
 	ActiveMQ    bool   // behaves toward its peers like an ActiveMQ broker
-	Older       bool   // speaks the link protocol of the release before network.DeviceLevel
+	Level       int    // the protocol level that it announces; 0 is that of this release
 	Policies    *policy.Map
 	MemoryLimit int64
 	HubLinks    int           // see broker.Options
@@ -552,12 +552,19 @@ func (n *Node) StartedSince(t time.Duration) bool { return n.started >= t }
 // IsActiveMQ reports whether the broker imitates ActiveMQ.
 func (n *Node) IsActiveMQ() bool { return n.cfg.ActiveMQ }
 
-// IsPlain reports whether the broker is a current Hopwire with a store, in which no setting keeps a
+// level returns the protocol level that the broker announces in its handshakes.
+func (n *Node) level() int {
+	if n.cfg.ActiveMQ {
+		return 0
+	}
+	return cmp.Or(n.cfg.Level, network.OldestLevel)
+}
+
+// IsPlain reports whether the broker is a Hopwire with a store, in which no setting keeps a
 // message from a durable subscription or gives it an older one.
 func (n *Node) IsPlain() bool {
 	o := &n.options
-	return !n.cfg.ActiveMQ && !n.cfg.Older && o.Persistent && o.Authorizer == nil &&
-		o.FollowDurable == 0
+	return !n.cfg.ActiveMQ && o.Persistent && o.Authorizer == nil && o.FollowDurable == 0
 }
 
 // ClockAhead returns the argument of the last Skew.

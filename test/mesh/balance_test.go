@@ -50,7 +50,7 @@ func asker(t *testing.T, n *node, user string) func(question string) string {
 	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	peer := openwireraw.Greet(t, c, openwireraw.Hello(func(o *openwire.HelloOptions) {
 		*o = openwire.HelloOptions{MaxFrameSize: 1 << 20,
-			Extra: primitive.Map{{Key: "HopwireLink", Value: int32(3)}}}
+			Extra: primitive.Map{{Key: "HopwireLink", Value: int32(7)}}}
 	}))
 	peer.Send(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: user}, BrokerName: user,
 		NetworkConnection: true})

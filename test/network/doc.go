@@ -34,10 +34,10 @@
 //	    connector acts as its userName locally and as its remoteUserName on the peer.
 //	broker a hubLinks=1 …
 //	    Filters and summarizes routes for its spokes from two peers or routes on, in place of 17.
-//	broker a [replay=false] [older]
+//	broker a [replay=false] [level=6]
 //	    Any of replay, delay, selectorAware and rate adds a conditionalNetworkBridgeFilterFactory,
-//	    which forbids replay unless replay is given without a value. older gives the broker's links
-//	    protocol level 3.
+//	    which forbids replay unless replay is given without a value. level is the protocol level that
+//	    the broker announces.
 //	broker a [compat=6] [rejectDurableConsumers=true] [policy.maxPageSize=10] …
 //	  <destinationInterceptors>…
 //	    Any other option is an attribute of <broker> or, with "policy.", of the default
@@ -53,7 +53,7 @@
 //	bandwidth a-b bytes=64000 [buffer=65536]
 //	    Limits each direction to that many bytes a second, which the connections share; 0 removes the
 //	    limit. A connection accepts messages until buffer bytes are unsent. A large buffer stands for
-//	    a proxy or an older broker. The option body of send sets the size of a message. Neither a
+//	    a proxy. The option body of send sets the size of a message. Neither a
 //	    delay nor a bandwidth is a fault, so both outlast heal and settle.
 //	reconfigure a [live|later] …
 //	    Restarts a broker with new settings, written as for broker; its connectors stay. With
@@ -244,7 +244,6 @@
 //	peers a                    whether each peer of a is linked, away or retired
 //	demand a q.orders          the demand that a's bridges have for a destination
 //	durables a [memory]        a broker's durable subscriptions and orphans
-//	durables a stored          the same by the names in the store's headers, which 0.4.0 goes by
 //	networkDurables [topic://T]
 //	                           the number of network durable subscriptions of each broker
 //	temps                      the number of temporary destinations of each broker

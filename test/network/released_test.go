@@ -104,7 +104,7 @@ var released = []string{
 	`hopwire/4 mqtt .{"echoed":#}`,
 	`hopwire/4 mqtt .{"note":{"clientId":"D","offer":{…}},"to":["ID:b"],"hops":64}`,
 	`hopwire/4 mqtt .{"release":"D"}`,
-	`hopwire/4 groups .{"clock":#}`,
+	`hopwire/4 groups .{"clock":#,"parts":true}`,
 	"hopwire/4 retained # # 0 H\x00",
 	"hopwire/4 retained # # 0 S\x00",
 	"hopwire/4 retained # # 0 W\x06config",

@@ -12,7 +12,7 @@ var _ network.Balancer = (*demandSub)(nil)
 
 // balances reports whether the link takes part in balancing.
 func (s *Session) balances() bool {
-	return s.hello.HopwireLevel >= network.BalanceLevel && !s.opts.Unbalanced
+	return s.hello.HopwireLevel > 0 && !s.opts.Unbalanced
 }
 
 // SendCapacityQuery implements network.Balancer.
@@ -20,9 +20,6 @@ func (d *demandSub) SendCapacityQuery(q network.CapacityQuery) {
 	queue := message.Destination{Kind: message.Queue, Name: q.Queue}
 	d.session.sendInOrder(q.Encode(), message.Order{Follows: queue})
 }
-
-// Shares implements network.Balancer.
-func (d *demandSub) Shares() bool { return d.session.hello.HopwireLevel >= network.DeviceLevel }
 
 // Linked implements network.Balancer.
 func (d *demandSub) Linked() bool { return d.session.phase != Ended }

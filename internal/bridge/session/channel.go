@@ -31,12 +31,10 @@ func (s *Session) openChannel() {
 			return !d.IsPattern() && !d.IsTemp() && !d.IsAdvisory() && terms.Permits(d)
 		}
 	}
-	if s.hello.HopwireLevel >= network.DeviceLevel {
-		if !s.duplex {
-			s.sendText(terms.Encode())
-		}
-		s.group.local.OpenChannel(s.channel)
+	if !s.duplex {
+		s.sendText(terms.Encode())
 	}
+	s.group.local.OpenChannel(s.channel)
 }
 
 // hasDemand implements network.Channel.HasDemand.
@@ -95,13 +93,13 @@ func (g *Group) Channels() (out []*network.Channel) {
 	return out
 }
 
-// UnsurveyedConsumers returns at most limit consumers of a destination that are on or behind the
-// peers which answer no surveys. A consumer that several links know is returned once.
+// UnsurveyedConsumers returns at most limit consumers of a destination that are on or behind
+// ActiveMQ, which answers no surveys. A consumer that several links know is returned once.
 func (g *Group) UnsurveyedConsumers(d message.Destination, limit int,
 ) (out []network.RemoteConsumer) {
 	seen := map[message.ConsumerID]bool{}
 	for _, s := range g.sessions {
-		if s.hello.HopwireLevel >= network.SurveyLevel {
+		if s.hello.HopwireLevel > 0 {
 			continue
 		}
 		for _, x := range s.table.All() {
@@ -122,7 +120,7 @@ func (g *Group) UnsurveyedConsumers(d message.Destination, limit int,
 // WelcomesQuickDials reports whether the peer is a Hopwire broker that would have said if it had
 // too many peers to be dialled by all of them at once.
 func (s *Session) WelcomesQuickDials() bool {
-	return s.channel != nil && s.channel.Level >= network.RoamingLevel && !s.channel.PeerIsHub
+	return s.channel != nil && !s.channel.PeerIsHub
 }
 
 // Address returns where the link leads.

@@ -44,8 +44,8 @@ const clockError = 10 * time.Millisecond
 // when returns the period, before now, in which the peer's clock showed wall.
 func (c *peerClock) when(s *Session, wall int64) period {
 	now := s.group.env.Mono()
-	if s.hello.HopwireLevel >= network.DeviceLevel && !s.hello.hasClock() {
-		// At this level, only a peer that shares our clock omits its time, as in a simulation.
+	if s.hello.HopwireLevel > 0 && !s.hello.hasClock() {
+		// Only a Hopwire peer that shares our clock omits its time, as in a simulation.
 		c.sampledWall = s.group.env.Wall()
 		c.sampledIn = period{now, now}
 	}
@@ -143,7 +143,7 @@ func (c *peerClock) onReply(s *Session, wall int64) {
 // afterRoundTrip calls f when all that the peer has sent until now has arrived, which a request for
 // its time shows. It calls f at once if the peer cannot be asked, and never if the link ends first.
 func (s *Session) afterRoundTrip(f func()) {
-	if s.hello.HopwireLevel < network.DeviceLevel {
+	if s.hello.HopwireLevel == 0 {
 		f()
 		return
 	}

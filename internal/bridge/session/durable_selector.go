@@ -41,7 +41,7 @@ type skipped struct {
 
 // mayFilter reports whether the subscription applies selectors before the link.
 func (d *demandSub) mayFilter() bool {
-	return d.stored != nil && d.session.hello.HopwireLevel >= network.BalanceLevel && !d.skipping.off
+	return d.stored != nil && d.session.hello.HopwireLevel > 0 && !d.skipping.off
 }
 
 // awaitsSelectors returns a refusal while the peer has not listed its subscribers on this link, if

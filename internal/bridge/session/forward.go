@@ -85,7 +85,7 @@ func (d *demandSub) needsResponse(m *message.Message) bool {
 // addPublication adds a delivery's publication to the outgoing message, if the link carries one.
 func (s *Session) addPublication(m *message.Message, x network.Delivery) {
 	// Under a TTL, each broker passes a message to all its network durables anyway, as ActiveMQ does.
-	if !s.table.Routed || s.hello.HopwireLevel < network.AgeLevel {
+	if !s.table.Routed || s.hello.HopwireLevel == 0 {
 		return
 	}
 	// A hub's set of brokers is long, and of no use to a peer that passes nothing on.
@@ -244,8 +244,7 @@ func reasonOf(x *message.Throwable) message.Reason {
 }
 
 // isTakenBack reports whether an exception says that a query has made the peer discard a message.
-// It comes before the query's answer, which may have to wait for the peer's disk. Hopwire 0.6.0
-// sends only the answer.
+// It comes before the query's answer, which may have to wait for the peer's disk.
 func isTakenBack(x *message.Throwable) bool { return x.Class == message.TakenBack.Class() }
 
 func isMissingDestination(x *message.Throwable) bool {

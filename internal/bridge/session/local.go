@@ -63,8 +63,8 @@ type Local interface {
 	Capacity(from network.Peer, q network.CapacityQuery, done func(network.CapacityReport))
 	MaySkip(from network.Peer, topics []string) network.SkipVerdict
 	OnCapacity(from message.BrokerID, r network.CapacityReport)
-	// OpenChannel and CloseChannel report the start and the end of a link of network.DeviceLevel.
-	// ChannelCommand handles a command of that level, and reports whether it is valid.
+	// OpenChannel and CloseChannel report the start and the end of a link to a Hopwire peer.
+	// ChannelCommand handles a command for package channels, and reports whether it is valid.
 	OpenChannel(c *network.Channel)
 	CloseChannel(c *network.Channel)
 	ChannelCommand(c *network.Channel, text string) (valid bool)

@@ -19,12 +19,12 @@ import (
 //   - A queue's message takes a path that it fits, if there is one (ttl.go).
 //
 // By induction over the length of a path, every broker then has a subscription on each best path to
-// each consumer. The first two rules apply to links of network.PathLevel. The third also applies to
-// links with ActiveMQ and older releases, as far as their advisories show a path.
+// each consumer. The first two rules apply to links between Hopwire brokers. The third also
+// applies to links with ActiveMQ, as far as its advisories show a path.
 
 // comparesPaths reports whether the peer advertises all its best paths, and compares them too.
 func (s *Session) comparesPaths() bool {
-	return !s.table.Routed && s.hello.HopwireLevel >= network.PathLevel
+	return !s.table.Routed && s.hello.HopwireLevel > 0
 }
 
 // subscriptionPaths are the paths of a subscription on a link that does not route.

@@ -2,7 +2,6 @@ package session
 
 import (
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 )
 
@@ -118,7 +117,7 @@ func (l *piecedLink) hold(c message.Command) bool {
 // needsPieces reports whether a message would hold up the link, and whether the peer can join it.
 func (l *piecedLink) needsPieces(m *message.Message) bool {
 	hello := &l.session.hello
-	if hello.HopwireLevel < network.PieceLevel || l.session.phase == Ended ||
+	if hello.HopwireLevel == 0 || l.session.phase == Ended ||
 		m.Destination.IsAdvisory() {
 		return false
 	}

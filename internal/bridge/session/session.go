@@ -330,6 +330,10 @@ func (s *Session) onBrokerInfo(info *message.BrokerInfo) {
 		return
 	}
 	s.setPeer(*info)
+	if err := network.CheckLevel(s.hello.HopwireLevel); err != nil {
+		s.Fail(message.Protocol, "%w", err)
+		return
+	}
 	if s.endIfRedundant() {
 		return
 	}
@@ -378,7 +382,7 @@ func (s *Session) setUp() {
 	s.send(&message.ProducerInfo{ID: s.producer()})
 	s.lastConsumer = 1
 	// A hub must know whether this broker is a spoke before it replays its consumers.
-	afterChannel := s.hello.HopwireLevel >= network.DeviceLevel
+	afterChannel := s.hello.HopwireLevel > 0
 	if !s.opts.StaticBridge && !afterChannel {
 		s.openAdvisories(false)
 	}

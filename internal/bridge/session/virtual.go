@@ -54,8 +54,8 @@ func (s *Session) filterFedQueues(m *message.Message) {
 			left = append(left, next)
 		}
 	}
-	if s.hello.HopwireLevel < network.AgeLevel {
-		network.ClearFedQueues(m) // such a peer may show the time of network.SetSentAt to its clients
+	if s.hello.HopwireLevel == 0 {
+		network.ClearFedQueues(m) // ActiveMQ may show the time of network.SetSentAt to its clients
 	}
 	network.SetFedQueues(m, left)
 }
@@ -80,9 +80,6 @@ func (s *Session) passOnFed(f network.FedQueue, m *message.Message) network.FedQ
 	if next.Reach == network.Nowhere && m.Destination.IsQueue() && f.Queue.IsQueue() &&
 		s.reach(network.FedQueue{Queue: f.Queue, Reach: network.Anywhere}, m) != network.Nowhere {
 		next.Reach = 0
-	}
-	if s.hello.HopwireLevel < network.RoamingLevel {
-		next.Linked = ""
 	}
 	return next
 }

@@ -38,7 +38,7 @@ const (
 	syncPoll     = 10 * time.Millisecond
 )
 
-// spoke is a peer that has links of network.DeviceLevel.
+// spoke is a Hopwire peer that has links.
 type spoke struct {
 	id     message.BrokerID
 	number uint64
@@ -101,7 +101,7 @@ func (p *Publisher) addSpokeLink(l *channels.Link) {
 		p.hub.spokes[l.Peer] = s
 	}
 	s.links = append(s.links, spokeLink{Link: l})
-	if len(p.hub.spokes) > network.HubLinks && l.Level >= network.RoamingLevel && !l.Dialled {
+	if len(p.hub.spokes) > network.HubLinks && !l.Dialled {
 		l.Send(roleCommand, roleHub)
 	}
 	if !l.Terms.Routed {

@@ -38,8 +38,8 @@ const (
 	// roleGuarded is a spoke with authorization. Its producers may lack the permission to create a
 	// queue, so it needs the queues that the hub's own consumers create on it.
 	roleGuarded = "guarded"
-	// roleHub is sent from network.RoamingLevel on, on any link and beside another role. The peer
-	// then backs off when the link is lost, so that the spokes do not all return at once.
+	// roleHub is sent on any link and beside another role. The peer then backs off when the link is
+	// lost, so that the spokes do not all return at once.
 	roleHub = "hub"
 )
 

@@ -71,19 +71,6 @@ func (s *Durable) SwapNames(other *Durable) {
 	}
 }
 
-// IsRenamed reports whether the subscription's header has another name.
-func (s *Durable) IsRenamed() bool { return s.Key.Name != s.Dest.Record.Name }
-
-// RevertName gives a subscription that is not in use the name in its header, which must be free.
-func (s *Durable) RevertName() {
-	byKey := s.Dest.r.durables.byKey
-	s.forgetName()
-	s.renamed = false
-	delete(byKey, s.Key)
-	s.Key.Name = s.Dest.Record.Name
-	byKey[s.Key] = s
-}
-
 // RestoreNames gives the durable subscriptions the names that are among a store's records.
 func (r *Registry) RestoreNames(records []store.Record) {
 	var renamed []*Durable

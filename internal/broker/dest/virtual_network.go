@@ -279,7 +279,7 @@ func (d *Destination) warnFedTwice() {
 	const risk = ", so a duplicate that arrives late or is consumed on another broker is not" +
 		" detected; exclude one of the two from the network connector, or "
 	text := "a peer forwards both this destination and the one whose messages are copied to it" +
-		risk + "run Hopwire 0.6.0 or later on that peer"
+		risk + "run Hopwire on that peer"
 	if d.r.virtual.table.Feeder(d.Name) != nil {
 		text = "a peer forwards both this queue and its virtual topic" + risk +
 			`set local="true" on the virtualTopic`

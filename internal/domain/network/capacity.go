@@ -7,9 +7,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// BalanceLevel is the protocol level from which brokers answer a CapacityQuery and a SkipQuery.
-const BalanceLevel = 3
-
 // Limits of the numbers in a CapacityReport and of RemoteDemand.Prefetch. Larger values are
 // clamped.
 const (
@@ -24,12 +21,10 @@ const (
 	// The suffixes of a query that asks for an IdleReport, and of the report that answers it.
 	idleQuery  = " offer"
 	idleFormat = " offer %d %d %d %q"
-	// Optional suffixes of queries and reports. A broker ignores a suffix that it does not know.
-	messageQuery = " has %q"
+	// Optional suffixes of reports. A broker ignores a suffix that it does not know.
 	loadFormat   = " load %d"
 	hiddenEnding = " hidden"
 	slowEnding   = " trial"
-	hasEnding    = " has"
 )
 
 // CapacityQuery asks how many more messages the consumers of a queue on one broker can take. It
@@ -42,9 +37,7 @@ type CapacityQuery struct {
 	Hops     int // how many brokers have relayed the query
 	Broker   message.BrokerID
 	Queue    string
-	AsksIdle bool // the query asks for an IdleReport, which needs DeviceLevel
-	// Message, if set, asks whether the broker still has the message group's message with this id.
-	Message string
+	AsksIdle bool // the query asks for an IdleReport
 }
 
 // CapacityReport answers the CapacityQuery with the same ID.
@@ -59,8 +52,8 @@ type CapacityReport struct {
 	PerHour int64
 	Idle    IdleReport
 	// Load is how many messages the consumers hold or have waiting for them. It is valid only if
-	// HasLoad is set. HasLoad is false in a report with an IdleReport, in a hub's report for all its
-	// spokes, and in a report that Hopwire 0.6.0 has made or relayed.
+	// HasLoad is set. HasLoad is false in a report with an IdleReport, and in a hub's report for all
+	// its spokes.
 	Load    int
 	HasLoad bool
 	// HidesLoad means that Load says nothing about the work of some consumer, because its messages
@@ -69,8 +62,6 @@ type CapacityReport struct {
 	// SlowStart means that each consumer is new and may close after one message. The sender must then
 	// keep to Room even if no other consumer competes for the queue.
 	SlowStart bool
-	// Has means that the broker still has CapacityQuery.Message, and will deliver it or send it back.
-	Has bool
 }
 
 // IdleReport is the part of a CapacityReport that lets a broker forward messages that it has itself
@@ -101,8 +92,6 @@ func (q CapacityQuery) Encode() string {
 	text := fmt.Sprintf(queryFormat, q.ID, q.Hops, q.Broker, q.Queue)
 	if q.AsksIdle {
 		text += idleQuery
-	} else if q.Message != "" {
-		text += fmt.Sprintf(messageQuery, q.Message)
 	}
 	return text
 }
@@ -124,24 +113,18 @@ func (r CapacityReport) Encode() string {
 	if r.SlowStart {
 		text += slowEnding
 	}
-	if r.Has {
-		text += hasEnding
-	}
 	return text
 }
 
 // ParseCapacityQuery decodes a query, and reports whether text is a valid one.
 func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
-	n, _ := fmt.Sscanf(text, queryFormat+messageQuery, &q.ID, &q.Hops, &q.Broker, &q.Queue, &q.Message)
-	if q.AsksIdle = strings.HasSuffix(text, idleQuery); q.AsksIdle {
-		q.Message = ""
-	}
-	return q, n >= 4 && q.Hops >= 0
+	n, _ := fmt.Sscanf(text, queryFormat, &q.ID, &q.Hops, &q.Broker, &q.Queue)
+	q.AsksIdle = strings.HasSuffix(text, idleQuery)
+	return q, n == 4 && q.Hops >= 0
 }
 
 // ParseCapacityReport decodes a report, and reports whether text is a valid one.
 func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
-	text, r.Has = strings.CutSuffix(text, hasEnding)
 	text, r.SlowStart = strings.CutSuffix(text, slowEnding)
 	text, r.HidesLoad = strings.CutSuffix(text, hiddenEnding)
 	o := &r.Idle
@@ -167,8 +150,6 @@ type Balancer interface {
 	// OpenWindow gives the subscription its full window at once. With the small initial window, the
 	// subscription would lose its round-robin turns to other consumers.
 	OpenWindow()
-	// Shares reports whether the peer answers a query for an IdleReport.
-	Shares() bool
 	// Linked reports whether the link still carries queries, even if the subscription has closed.
 	Linked() bool
 }

@@ -13,11 +13,10 @@ func TestCapacityCommandsSurviveEncoding(t *testing.T) {
 	}
 }
 
-// Hopwire 0.6.0 cuts the endings off, and ignores what follows the third number.
 func TestTheLoadOfAReportComesBeforeItsEndings(t *testing.T) {
-	const text = "hopwire/3 capacity 7 -3 9000 load 12 hidden trial has"
+	const text = "hopwire/3 capacity 7 -3 9000 load 12 hidden trial"
 	want := CapacityReport{ID: 7, Room: -3, PerHour: 9000, Load: 12, HasLoad: true, SlowStart: true,
-		Has: true, HidesLoad: true}
+		HidesLoad: true}
 	if got, ok := ParseCapacityReport(text); !ok || got != want || want.Encode() != text {
 		t.Errorf("got %+v, %v and %q", got, ok, want.Encode())
 	}

@@ -4,10 +4,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// SurveyLevel is the protocol level from which brokers answer surveys: an operator's queries to all
-// brokers of a network.
-const SurveyLevel = 2
-
 // SurveyPrefix begins the text of the ControlCommands of a survey. The core passes them on without
 // reading further; package manage/survey defines the rest.
 const SurveyPrefix = controlPrefix + "2 "
@@ -26,7 +22,7 @@ type Channel struct {
 	// Carries reports whether the network connector's included and excluded destinations permit a
 	// destination. It is nil if the connector has no such lists, or belongs to the peer.
 	Carries func(message.Destination) bool
-	// Terms are the network connector's settings. They are known only on links of DeviceLevel or more.
+	// Terms are the network connector's settings.
 	Terms LinkTerms
 	// Forwards and Receives are the directions in which messages cross.
 	Forwards, Receives bool

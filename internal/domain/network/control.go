@@ -41,8 +41,8 @@ var controlWords = [...]string{Ask: "ask", Known: "known", Later: "later"}
 //	hopwire/1 known 7 0110
 //
 // The first line of an Ask or a Known may end with the word "seen" (see Seen). Before that word, an
-// Ask may have "ways=" and a path hash of eight hexadecimal digits for each key; older brokers
-// ignore it. Keys are unpadded URL base64, 22 characters each. Inquiry has further lines.
+// Ask may have "ways=" and a path hash of eight hexadecimal digits for each key.
+// Keys are unpadded URL base64, 22 characters each. Inquiry has further lines.
 type Control struct {
 	Kind  ControlKind
 	ID    uint64

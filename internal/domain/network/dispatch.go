@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"hopwire/internal/domain/message"
 )
 
 // Endpoint is one end of a link: a bridge, or the receiving end of a peer's one-way bridge.
@@ -44,14 +42,13 @@ var (
 	ErrInvalidCommand = errors.New("the peer sent the invalid control command")
 )
 
-var levels = [...]struct {
-	level   int
+var prefixes = [...]struct {
 	prefix  string
 	receive func(end Endpoint, text string) (valid bool)
 }{
-	{SurveyLevel, SurveyPrefix, receiveSurvey},
-	{BalanceLevel, level3Prefix, receiveLevel3},
-	{DeviceLevel, level4Prefix, Endpoint.OnLevel4},
+	{SurveyPrefix, receiveSurvey},
+	{level3Prefix, receiveLevel3},
+	{level4Prefix, Endpoint.OnLevel4},
 }
 
 // Dispatch handles the text of a ControlCommand from a link with the given level, and answers a
@@ -61,20 +58,20 @@ func Dispatch(end Endpoint, level int, text string) error {
 	if level == 0 || !strings.HasPrefix(text, controlPrefix) {
 		return ErrForeignCommand
 	}
-	for _, l := range levels {
-		if level < l.level || !strings.HasPrefix(text, l.prefix) {
+	for _, p := range prefixes {
+		if !strings.HasPrefix(text, p.prefix) {
 			continue
 		}
-		if !l.receive(end, text) {
+		if !p.receive(end, text) {
 			return fmt.Errorf("%w %.60q", ErrInvalidCommand, text)
 		}
 		return nil
 	}
-	// receiveLevel1 also refuses a command of a level that the link does not have.
-	return receiveLevel1(end, level, text)
+	// receiveLevel1 also refuses a command with an unknown prefix.
+	return receiveLevel1(end, text)
 }
 
-func receiveLevel1(end Endpoint, level int, text string) error {
+func receiveLevel1(end Endpoint, text string) error {
 	if text == TimeRequest {
 		end.SendControl(TimeReply(end.Wall()))
 		return nil
@@ -87,9 +84,6 @@ func receiveLevel1(end Endpoint, level int, text string) error {
 		return err
 	}
 	switch {
-	case c.IsInquiry() && level < RoamingLevel:
-		return message.Errorf(message.Protocol, "control command: a link of level %d has no \"via\"",
-			level)
 	case c.IsInquiry():
 		end.OnInquiry(c)
 	case c.Kind == Ask:

@@ -27,8 +27,7 @@ const ExportPrefix = "ID:export-"
 // reply destination exists.
 const ExportAction = "EXPORT"
 
-// The values of AMQ_SCHEDULER_ACTION with which hopwire hand-over moves jobs. Releases before 0.7.0
-// refuse them.
+// The values of AMQ_SCHEDULER_ACTION with which hopwire hand-over moves jobs.
 const (
 	// ExportRecordsAction is like ExportAction, but the body of each reply is the job's stored record.
 	// Only a broker started by hopwire hand-over accepts it, and then fires no job until ResumeAction.

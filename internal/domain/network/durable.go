@@ -138,7 +138,7 @@ type DurableMetadata struct {
 	// Ways are the durable routes to the brokers beyond the peer for which messages are kept. Their
 	// paths exclude the peer.
 	Ways []DurableRoute `json:"ways,omitempty"`
-	// Paths lead to all subscribers, unless Routed is set. Releases before 0.8.0 ignore the field.
+	// Paths lead to all subscribers, unless Routed is set.
 	Paths Paths `json:"paths,omitempty"`
 	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
 	Relays bool `json:"relays,omitempty"`

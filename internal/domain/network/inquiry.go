@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Inquiry is the part of a Control that brokers handle themselves, not in a bridge, from
-// RoamingLevel on. Any link can carry it, and other brokers may relay it. Its lines come first:
+// Inquiry is the part of a Control that brokers handle themselves, not in a bridge. Any link can
+// carry it, and other brokers may relay it. Its lines come first:
 //
 //	hopwire/1 ask 7 seen
 //	via "ID:a"
@@ -40,13 +40,11 @@ type ClientSend struct {
 	ID          message.MessageID
 }
 
-// idConnection marks a ClientSend that stands for an application's id (duplicateWindow). An older
-// broker answers that it has no such message.
+// idConnection marks a ClientSend that stands for an application's id (duplicateWindow).
 const idConnection = "hopwire:id"
 
 // SendWithID returns the ClientSend that queries an application's id, whose hash is high and low.
 // Unless fingerprint is 0, the query is whether a message with that fingerprint is a duplicate.
-// Release 0.6.0 ignores the fingerprint, and treats any message with a known id as a duplicate.
 func SendWithID(to message.Destination, high, low, fingerprint uint64) ClientSend {
 	p := message.ProducerID{Connection: idConnection, Session: int64(high), Value: int64(low)}
 	return ClientSend{Destination: to,

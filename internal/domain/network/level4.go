@@ -9,23 +9,12 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// DeviceLevel is the protocol level from which brokers act as one for their clients: they share
-// retained messages, MQTT sessions and waiting jobs, and a hub summarizes its routes for spokes.
-const DeviceLevel = 4
-
-// RoamingLevel is the protocol level from which brokers have what roamingClients needs. Its
-// commands are those of the earlier levels, with further kinds and fields.
-const RoamingLevel = 6
-
-// PieceLevel is the protocol level from which a broker reassembles a large message from fragments.
-const PieceLevel = 7
-
 const (
 	level4Prefix = controlPrefix + "4 "
 	termsKind    = "terms"
 )
 
-// Level4 returns the text of a ControlCommand of DeviceLevel. kind is one word.
+// Level4 returns the text of a ControlCommand for package channels. kind is one word.
 func Level4(kind, body string) string { return level4Prefix + kind + " " + body }
 
 // ParseLevel4 is the reverse of Level4.

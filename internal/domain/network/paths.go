@@ -9,10 +9,6 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// PathLevel is the protocol level from which brokers whose connectors have a TTL advertise Paths,
-// and tell each other of those connectors.
-const PathLevel = 7
-
 // pathsProperty is the property of a consumer advisory that carries Paths.
 const pathsProperty = "hopwirePaths"
 

@@ -12,8 +12,7 @@ type PeerState string
 
 // The states of a peer.
 const (
-	// PeerUnknown is the state of a broker that has never had a link of DeviceLevel with this one,
-	// such as ActiveMQ.
+	// PeerUnknown is the state of a broker that has never been linked with this one, or is ActiveMQ.
 	PeerUnknown PeerState = ""
 	PeerLinked  PeerState = "linked"
 	PeerAway    PeerState = "away"    // the peer has no link, and is expected back

@@ -10,10 +10,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// AgeLevel is the protocol level from which a routed network durable sends a Publication with each
-// message.
-const AgeLevel = 5
-
 // Publication says when a stored topic message was published, and which subscribers were known.
 // Brokers on the message's path use it to serve durable subscribers that the origin did not know.
 //

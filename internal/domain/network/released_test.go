@@ -63,12 +63,9 @@ func TestLevel3KeepsItsBytes(t *testing.T) {
 			ParseCapacityReport)
 	}
 
-	pinned(t, `hopwire/3 capacity? 7 1 "c" "orders" has "ID:p:1:1:5"`,
-		CapacityQuery{ID: 7, Hops: 1, Broker: "c", Queue: "orders", Message: "ID:p:1:1:5"},
-		ParseCapacityQuery)
 	pinned(t, "hopwire/3 capacity 7 1 0 trial", CapacityReport{ID: 7, Room: 1, SlowStart: true},
 		ParseCapacityReport)
-	pinned(t, "hopwire/3 capacity 7 0 0 trial has", CapacityReport{ID: 7, SlowStart: true, Has: true},
+	pinned(t, "hopwire/3 capacity 7 0 0 trial", CapacityReport{ID: 7, SlowStart: true},
 		ParseCapacityReport)
 
 	pinned(t, "hopwire/3 skip? 7\n\"a\"\n\"b\"", SkipQuery{7, []string{"a", "b"}}, ParseSkipQuery)

@@ -8,10 +8,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// JMSGroupLevel is the protocol level from which a shared subscription of JMS is one group across
-// brokers. A broker of a lower level takes it for an ordinary durable subscription.
-const JMSGroupLevel = AgeLevel
-
 // These begin the names of the shared subscriptions of JMS.
 const (
 	jmsPrefix           = "$jms/"

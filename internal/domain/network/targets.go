@@ -114,7 +114,7 @@ type FedQueue struct {
 	// Detour is how many more hops the queue's copy has made than this message, which took a Shortcut.
 	Detour int
 	// Linked lists the direct peers to which the broker that fed Queue forwards that queue. The
-	// queue's copy reaches their consumers, whatever Reach says. Linked is sent from RoamingLevel on.
+	// queue's copy reaches their consumers, whatever Reach says.
 	Linked BrokerSet
 }
 
@@ -159,8 +159,8 @@ func (r Reach) Covers(s *Subscription) bool {
 }
 
 // A FedQueue is sent after the Targets as "fed REACH QUEUE", "fed REACH+DETOUR QUEUE" or
-// "fed REACH+DETOUR@LINKED QUEUE". An older broker reads that as an unknown target. fedBytes limits
-// the total size per message. A topic has fedTopic before REACH, so releases before 0.6.0 skip it.
+// "fed REACH+DETOUR@LINKED QUEUE". A topic has fedTopic before REACH. fedBytes limits the total
+// size per message.
 const (
 	fedPrefix = "fed "
 	fedTopic  = "t"
@@ -267,8 +267,7 @@ func ClearFedQueues(m *message.Message) {
 	}
 }
 
-// sentPrefix begins the cluster entry that SetSentAt puts before the fed queues. Releases up to
-// 0.6.0 treat the entry as an invalid fed queue, which they skip and hide from their clients.
+// sentPrefix begins the cluster entry that SetSentAt puts before the fed queues.
 const sentPrefix = fedPrefix + "sent="
 
 // SentAt returns a message's timestamp, or else the time from SetSentAt, or else 0.

@@ -4,7 +4,7 @@
 //
 // # Protocol
 //
-// The commands are ControlCommands on links of network.SurveyLevel or above, in either direction
+// The commands are ControlCommands on links between Hopwire brokers, in either direction
 // whether or not the bridge is duplex. ID is a random number that the first broker chooses.
 //
 //	hopwire/2 ask ID\n{Question}

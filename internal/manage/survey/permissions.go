@@ -27,8 +27,6 @@ var everything = []message.Destination{{Kind: message.Queue, Name: ">"},
 func (s *Surveyor) whyNotAsk(c *network.Channel, q *Question) string {
 	reads := s.host.Reader(c.As)
 	switch {
-	case c.Level < network.SurveyLevel:
-		return noSurveys
 	case q.Hops >= maxHops:
 		return fmt.Sprintf("it is more than %d bridges away", maxHops)
 	case !c.Dialled && !reads(gate):

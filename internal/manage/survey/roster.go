@@ -19,7 +19,6 @@ type Self struct {
 // The reasons why a broker of an older release does not answer.
 const (
 	unknownQuestion = "its version of Hopwire does not know the question"
-	noSurveys       = "its version of Hopwire does not share its state"
 )
 
 // Roster joins the reports for a question of kind Roster.
@@ -82,7 +81,7 @@ func (r *Result) ownCluster() map[string]bool {
 
 func silentEntry(b Broker, why string) operate.RosterEntry {
 	e := operate.RosterEntry{ID: string(b.ID), Name: b.Name, Silent: why}
-	if why == unknownQuestion || why == noSurveys {
+	if why == unknownQuestion {
 		e.Silent = "it runs an older release of Hopwire; upgrade it, or ask it by itself with --url"
 		e.Unmanageable = true
 	}

@@ -115,9 +115,9 @@ func (x *wire) Send(c message.Command) {
 // connect returns the two directions of a new link.
 func connect(a, b *node) (there, back *wire) {
 	there, back = &wire{world: a.world}, &wire{world: a.world}
-	atA := &network.Channel{Peer: b.self.ID, PeerName: b.self.Name, Level: network.SurveyLevel,
+	atA := &network.Channel{Peer: b.self.ID, PeerName: b.self.Name,
 		Dialled: true, Out: there}
-	atB := &network.Channel{Peer: a.self.ID, PeerName: a.self.Name, Level: network.SurveyLevel,
+	atB := &network.Channel{Peer: a.self.ID, PeerName: a.self.Name,
 		Out: back}
 	there.deliver = func(text string) { b.Receive(atB, text) }
 	back.deliver = func(text string) { a.Receive(atA, text) }

@@ -100,7 +100,7 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	return session.Agreement{
 		Reader: &reader{stream: s, frames: frames, decoder: NewDecoder(peer.Format),
 			frameLimit: offer.FrameLimit, cache: peer.Format.Cache,
-			takesPieces: peer.HopwireLevel >= pieceLevel},
+			takesPieces: peer.HopwireLevel > 0},
 		Encoder: enc, Inactivity: peer.Format.Inactivity, InitialDelay: peer.Format.InitialDelay,
 		ReadTimeout: transport.ReadTimeout(offer.Options.MaxInactivityDuration,
 			peer.Options.MaxInactivityDuration),

@@ -15,11 +15,8 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// Level is the version of the HopwireLink extensions that this code supports. Level 2 adds
-// surveys (network.SurveyLevel), and level 3 balancing (network.BalanceLevel), selectors before
-// the link, compression and bandwidth limits. Level 4 is network.DeviceLevel, level 5
-// network.AgeLevel, level 6 network.RoamingLevel, and level 7 network.PieceLevel and
-// network.PathLevel.
+// Level is the version of the HopwireLink extensions that this code supports. A bridge refuses a
+// peer below network.OldestLevel.
 const Level = 7
 
 // Handshake properties by which Hopwire brokers recognise each other, detect that a peer has
@@ -180,9 +177,6 @@ type Peer struct {
 	WatchedClosely bool
 }
 
-// echoLevel is the level from which a broker gives quick signs of life; see transport.Conn.Echo.
-const echoLevel = 6
-
 // MaxFrame returns the largest frame that the peer accepts, in bytes; 0 is no limit.
 func (p *Peer) MaxFrame() int64 {
 	if p.Options.MaxFrameSize <= 0 || p.Options.MaxFrameSize > math.MaxInt32 {
@@ -225,7 +219,7 @@ func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote st
 		}
 	}
 	usual := openwire.DefaultHelloOptions().MaxInactivityDuration
-	p.WatchedClosely = p.HopwireLevel >= echoLevel && p.Options.MaxInactivityDuration == usual &&
+	p.WatchedClosely = p.HopwireLevel > 0 && p.Options.MaxInactivityDuration == usual &&
 		o.helloOptions().MaxInactivityDuration == usual && o.Options.MaxInactivityDuration == usual
 	return p, nil
 }

@@ -9,9 +9,6 @@ import (
 	"hopwire/openwire"
 )
 
-// pieceLevel is network.PieceLevel.
-const pieceLevel = 7
-
 // partialBody holds the pieces of one message's body that have arrived; see message.Piece.
 type partialBody struct {
 	commandID int32

@@ -10,11 +10,10 @@ import (
 )
 
 // Handshake properties by which a side asks for a compressed or limited link. They apply to both
-// directions, from the first byte after the hellos, if both sides have shapeLevel.
+// directions, from the first byte after the hellos, if both sides are Hopwire.
 const (
 	compressOption = "HopwireCompress"
 	rateOption     = "HopwireBytesPerSecond"
-	shapeLevel     = 3
 )
 
 // MinBytesPerSecond is the lowest bandwidth limit. A peer that asks for less gets this.
@@ -35,7 +34,7 @@ func (o Offer) withShape() Offer {
 
 // agreeOnShape returns compression if either side asks for it, and the lower of their limits.
 func (o *Offer) agreeOnShape(p *Peer) transport.Shape {
-	if p.HopwireLevel < shapeLevel {
+	if p.HopwireLevel == 0 {
 		return transport.Shape{}
 	}
 	s := o.Shape

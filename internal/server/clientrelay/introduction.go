@@ -28,7 +28,7 @@ type introduction struct {
 	Certificates [][]byte       `json:"certificates,omitempty"` // in DER, leaf first
 	// Failure says why the client's TLS handshake has failed. The master only records that.
 	Failure string `json:"failure,omitempty"`
-	// Answers says that the slave answers questions, which release 0.6.0 does not.
+	// Answers is always set. Only release 0.9.0 reads it.
 	Answers bool `json:"answers,omitempty"`
 	// Question is set by a master that asks the slave about the input of this client.
 	Question bool `json:"question,omitempty"`

@@ -147,10 +147,8 @@ func (m *Master) admit(ctx context.Context, slave string, c *transport.Conn, in 
 		return nil, refused
 	}
 	origin, err := in.origin(slave)
-	if in.Answers {
-		key := in.key()
-		origin.Inflow = func(ctx context.Context) message.Inflow { return m.ask(ctx, from, key) }
-	}
+	key := in.key()
+	origin.Inflow = func(ctx context.Context) message.Inflow { return m.ask(ctx, from, key) }
 	if err == nil {
 		err = to.Adopt(from.ctx, c, origin)
 	}

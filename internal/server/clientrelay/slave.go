@@ -167,7 +167,7 @@ func (s *Slave) hears(view *member.Status, address string) bool {
 }
 
 // holdClients closes the clients of the last master, and makes new ones wait. Ports that are closed
-// stay so, because the next master may be too old to take relayed clients.
+// stay so, because the next master may not take relayed clients.
 func (s *Slave) holdClients() {
 	if s.route.Load().master != "" {
 		s.setRoute(&route{})
@@ -182,7 +182,7 @@ func (s *Slave) refuse(why string) {
 	s.closePorts()
 	s.setRoute(&route{refuses: true})
 	if why == masterRefuses {
-		why += "; it needs version 0.6.0 or later, and relayClients"
+		why += "; it needs relayClients"
 	}
 	s.opts.Log.Info("refusing clients", "why", why)
 }

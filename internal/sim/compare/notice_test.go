@@ -86,7 +86,7 @@ func TestOnlyTheFirstConsumerWaitsForDemandThatOutlivesIt(t *testing.T) {
 }
 
 func TestASubscriptionDoesNotWaitForBrokersThatCannotAnswer(t *testing.T) {
-	for _, peer := range []string{"broker b older", "broker b activemq", "broker b\ncrash b"} {
+	for _, peer := range []string{"broker b activemq", "broker b\ncrash b"} {
 		s := started(t, "broker a roamingClients=true\n"+peer+"\nlink a=b")
 		if took := timeToOpen(t, connected(t, s, "A", "a"), "topic://T"); took > 10*time.Millisecond {
 			t.Errorf("beside %q, a subscription is confirmed after %v", peer, took)

@@ -13,7 +13,7 @@ import (
 // This file generates slow links, large messages and wrong clocks. In a run of their own
 // (Search.Busy) no broker fails, so the checkers can require all that roamingClients promises.
 
-// deepBufferBytes is the unsent data that a proxy or a broker up to 0.6.0 lets a link have.
+// deepBufferBytes is the unsent data that a proxy lets a link have.
 const deepBufferBytes = 4 << 20
 
 // wrongClocks lists how far a broker's clock may be ahead.

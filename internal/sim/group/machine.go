@@ -14,6 +14,7 @@ type Machine struct {
 	// Voters, Learners and Weight are its configuration, which it reads at each start.
 	Voters, Learners []string
 	Weight           int
+	Version          string // of Hopwire, which it reports from its next start on
 	// Slow is added to each write. A disk that stalls finishes none.
 	Slow                   time.Duration
 	LogStalls, StoreStalls bool

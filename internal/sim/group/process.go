@@ -47,7 +47,7 @@ func (m *Machine) open() {
 	p := &process{env: env{m: m, began: m.uptime()}, arrivals: map[connection]time.Duration{},
 		packets: map[string]packetCount{}}
 	o := member.Options{Address: m.Address, Voters: m.Voters, Learners: m.Learners, Weight: m.Weight,
-		Tuning: m.g.opt.Tuning}
+		Tuning: m.g.opt.Tuning, Version: m.Version}
 	o.Tuning.ElectionTimeout = cmp.Or(m.ElectionTimeout, o.Tuning.ElectionTimeout)
 	err := p.open(o)
 	if message.KindOf(err) == message.Corrupt {

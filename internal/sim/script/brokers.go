@@ -39,8 +39,8 @@ func (s *Script) running(name string) (*sim.Node, error) {
 }
 
 func (s *Script) broker(l line) error {
-	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"), Older: l.has("older"),
-		TempStore: l.has("tempStore") || l.has("spool"), // "spool" is its former name
+	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"), Level: l.number("level", 0),
+		TempStore: l.has("tempStore"),
 		Forgets:   l.has("forgets"), AckLag: l.time("ackLag", 0), Fault: s.opt.Fault,
 		HubLinks: l.number("hubLinks", 0),
 		Hosts:    strings.Split(l.option("hosts", ""), ","),

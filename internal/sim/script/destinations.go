@@ -97,6 +97,7 @@ func (s *Script) reconfigure(l line) error {
 	if err != nil {
 		return err
 	}
+	n.SetLevel(l.number("level", 0))
 	file, err := s.fileOf(l)
 	if err != nil {
 		return err

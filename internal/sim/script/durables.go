@@ -57,14 +57,6 @@ func (s *Script) networkDurables(l line) error {
 
 // durables lists a broker's durable subscriptions and orphans, and optionally its memory use.
 func (s *Script) durables(l line, n *sim.Node) error {
-	if l.has("stored") {
-		for _, b := range n.Backlogs() {
-			if x := b.Subscription; x != nil {
-				s.printf("%s: %s of %s has %d stored", n.Name(), x.Name, x.ClientID, len(b.Messages))
-			}
-		}
-		return nil
-	}
 	st := n.Core().Status()
 	for _, x := range st.Subscriptions {
 		state := "in use"

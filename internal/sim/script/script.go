@@ -7,7 +7,6 @@
 package script
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -137,10 +136,6 @@ func onBroker(method func(*Script, line, *sim.Node) error) func(*Script, line) e
 	}
 }
 
-// formerVerbs maps old command words to the current ones, so that saved scripts still run.
-var formerVerbs = map[string]string{"holds": "inMemory", "promises": "guarantees",
-	"proxies": "networkDurables", "spooled": "spilled"}
-
 // Script is the state of one running script.
 type Script struct {
 	w        *sim.World
@@ -247,7 +242,7 @@ func (s *Script) Play(text string) (string, error) {
 }
 
 func (s *Script) do(l line) error {
-	verb := verbs[cmp.Or(formerVerbs[l.cmd], l.cmd)]
+	verb := verbs[l.cmd]
 	if verb == nil {
 		return errors.New("unknown command")
 	}

@@ -349,7 +349,7 @@ func (n *node) Rebuild() { n.end(errRebuild) }
 // Status implements member.Host. It logs what has changed.
 func (n *node) Status(s *member.Status) {
 	for i := range s.Members {
-		if x := &s.Members[i]; x.Condition == member.Unreachable {
+		if x := &s.Members[i]; x.Condition == member.Unreachable && x.Fault == "" {
 			x.Fault = n.network.Fault(x.Address)
 		}
 	}

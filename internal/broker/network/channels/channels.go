@@ -1,5 +1,5 @@
 // Package channels lets the parts of the core exchange commands with the same parts of neighbouring
-// Hopwire brokers. It owns the list of links that have network.DeviceLevel, and the rules by which
+// Hopwire brokers. It owns the list of the links to those brokers, and the rules by which
 // a broker acts as a hub or as a spoke ([Neighbours]).
 //
 // A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
@@ -99,7 +99,7 @@ type Config struct {
 func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Config) *Table {
 	t := &Table{
 		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
-			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{},
+			bridges: linkCounts{}, hopwire: linkCounts{}, dynamic: linkCounts{},
 			rt: rt, journal: j},
 		Clock:          newClock(rt, j),
 		peerGroups:     c.PeerGroups,

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // In a full mesh, each broker hears every other broker directly, so nobody needs to repeat what a
@@ -18,7 +17,7 @@ import (
 //   - One of its bridges serves all of the peer's consumers (network.Channel.ServesAll).
 //   - The peer has a bridge to this broker too, or the link is duplex.
 //   - Each link with the peer routes, is trusted, is not silent, and has all permissions here.
-//   - The peer sends lists too. Releases before 0.7.0 and ActiveMQ do not.
+//   - The peer sends lists too. ActiveMQ does not.
 //
 // A shorter list is sent before the other parts learn that a link has closed or is silent. So it
 // precedes the commands that those parts repeat through the other neighbours.
@@ -78,7 +77,7 @@ func (t *Table) IsListedByOthers(broker message.BrokerID) bool {
 // carriesLists reports whether the lists count that cross a link. A static list may forward
 // advisories to the peer's clients, who expect all of them.
 func (l *Link) carriesLists() bool {
-	return l.Level >= network.RoamingLevel && l.Trusted && l.Terms.Routed && len(l.Terms.Static) == 0
+	return l.Trusted && l.Terms.Routed && len(l.Terms.Static) == 0
 }
 
 // ReviewDirect decides anew whether this broker lists a peer. The bridge calls it when ServesAll

@@ -101,7 +101,7 @@ func newDistances(t *Table) *Distances {
 }
 
 func sharesConnectors(l *Link) bool {
-	return l.Trusted && !l.Terms.Routed && l.Level >= network.PathLevel
+	return l.Trusted && !l.Terms.Routed
 }
 
 func (d *Distances) onOpened(l *Link) {
@@ -250,7 +250,7 @@ func (d *Distances) Hops(path []message.BrokerID, dest message.Destination,
 	if !d.asks {
 		return 0, false
 	}
-	// The message may have begun on ActiveMQ or on an older release, whose connectors are unknown.
+	// The message may have begun on ActiveMQ, whose connectors are unknown.
 	first := slices.IndexFunc(path, func(id message.BrokerID) bool { return len(d.byBroker[id]) > 0 })
 	if first < 0 {
 		return 0, false

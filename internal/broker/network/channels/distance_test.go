@@ -34,7 +34,7 @@ func newRelay() *relay {
 	r := &relay{Table: env.link.table, toX: &recorder{testLink: env}}
 	open := func(peer message.BrokerID, out *recorder) *Link {
 		c := &network.Channel{Peer: peer, PeerName: string(peer), Dialled: true, Forwards: true,
-			Out: out, Level: network.PathLevel, Terms: network.LinkTerms{MessageTTL: 2}}
+			Out: out, Terms: network.LinkTerms{MessageTTL: 2}}
 		r.CountBridge(peer, string(peer), 1)
 		r.Open(c, nil)
 		return r.Find(c)
@@ -54,7 +54,7 @@ func (r *relay) reaches(from, to message.BrokerID) bool {
 	return ok
 }
 
-// The keys are those that release 0.8.0 sends.
+// The keys are those that release 0.9.0 sends.
 const pToA = `{"from":"p","to":"a","version":5,"terms":{"MessageTTL":2}}`
 
 func TestALaterVersionReplacesTheConnectorsOfABroker(t *testing.T) {

@@ -19,7 +19,7 @@ func newTriangle() *triangle {
 	m := &triangle{Table: env.link.table}
 	open := func(peer message.BrokerID, list string) *Link {
 		c := &network.Channel{Peer: peer, PeerName: string(peer), Dialled: true, Out: env,
-			Level: network.RoamingLevel, Terms: network.LinkTerms{Routed: true}}
+			Terms: network.LinkTerms{Routed: true}}
 		m.Open(c, nil)
 		m.Receive(c, network.Level4(directCommand, list))
 		return m.Find(c)

@@ -29,8 +29,8 @@ type Neighbours struct {
 	hadSeveral bool // see severalKey
 
 	bridges linkCounts // of any level, ActiveMQ's too, in either direction
-	level4  linkCounts
-	dynamic linkCounts // those of level4 that are no static bridges
+	hopwire linkCounts
+	dynamic linkCounts // those of hopwire that are no static bridges
 
 	onlyName     string // of the peer in bridges, while there is only one
 	hadOtherName bool   // there has been a second name beside it
@@ -71,14 +71,14 @@ func (n *Neighbours) CountBridge(peer message.BrokerID, name string, by int) {
 }
 
 func (n *Neighbours) countChannel(c *network.Channel, by int) {
-	n.level4.add(c.Peer, by)
+	n.hopwire.add(c.Peer, by)
 	if !c.Terms.StaticBridge {
 		n.dynamic.add(c.Peer, by)
 	}
 }
 
-// Has reports whether there is a link of network.DeviceLevel to a peer.
-func (n *Neighbours) Has(peer message.BrokerID) bool { return n.level4[peer] > 0 }
+// Has reports whether there is a link to a Hopwire peer.
+func (n *Neighbours) Has(peer message.BrokerID) bool { return n.hopwire[peer] > 0 }
 
 // HasDynamic is like Has, but leaves static bridges out.
 func (n *Neighbours) HasDynamic(peer message.BrokerID) bool { return n.dynamic[peer] > 0 }
@@ -95,11 +95,11 @@ func (n *Neighbours) StoresAllRetained() bool {
 	if n.hadSeveral {
 		return true
 	}
-	// ActiveMQ and older brokers count too, because they are served from this broker's topics.
-	isOlder := func(l peers.Link) bool { return !n.Has(l.Peer.ID) }
-	several := len(n.level4) > 1
-	if len(n.level4) == 1 {
-		several = slices.ContainsFunc(n.directory.Links(), isOlder)
+	// ActiveMQ brokers count too, because they are served from this broker's topics.
+	isActiveMQ := func(l peers.Link) bool { return !n.Has(l.Peer.ID) }
+	several := len(n.hopwire) > 1
+	if len(n.hopwire) == 1 {
+		several = slices.ContainsFunc(n.directory.Links(), isActiveMQ)
 	}
 	if several && (n.hadOtherName || n.directory.HasSeveralNames()) {
 		n.hadSeveral = true

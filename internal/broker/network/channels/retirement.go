@@ -4,10 +4,9 @@ import (
 	"encoding/json"
 
 	"hopwire/internal/broker/network/peers"
-	"hopwire/internal/domain/network"
 )
 
-// newsCommand has a peers.News in JSON. Releases before 0.6.0 ignore it.
+// newsCommand has a peers.News in JSON.
 const newsCommand = "retired"
 
 // spreadNews carries the news of retired brokers between the directory and the neighbours.
@@ -26,10 +25,8 @@ func (t *Table) spreadNews() {
 }
 
 func sendNews(l *Link, n peers.News) {
-	if l.Level >= network.RoamingLevel {
-		body, _ := json.Marshal(n) // it cannot fail for these types
-		l.Send(newsCommand, string(body))
-	}
+	body, _ := json.Marshal(n) // it cannot fail for these types
+	l.Send(newsCommand, string(body))
 }
 
 func (t *Table) onNews(l *Link, body string) (valid bool) {

@@ -261,7 +261,6 @@ func (o *order) apply(c *census, reports []report) {
 		isRouteOutdated := o.isRouteOutdated(r.Broker, r.Selectors)
 		for _, s := range r.Sightings {
 			s.isRouteOutdated = isRouteOutdated
-			s.IsUnselected = s.IsUnselected || !r.Grants // Release 0.6.0, which lacks Grants, never sets it.
 			s.Broker = r.Broker
 			s.heardAt = now
 			s.IsCrossing = s.IsCrossing && !isAnyFull

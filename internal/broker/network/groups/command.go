@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // This file has the commands between neighbours; see docs/contributing/bridge-protocol.md.
@@ -28,7 +27,7 @@ type command struct {
 	Queue    string    `json:"queue,omitempty"`
 	Question *question `json:"question,omitempty"`
 	Answer   *answer   `json:"answer,omitempty"`
-	// KnowsParts is set in the first command of a release that implements parties.go and grants.go.
+	// KnowsParts is set in the first command on a link. Only release 0.9.0 reads it.
 	KnowsParts bool `json:"parts,omitempty"`
 	IsRelinked bool `json:"relinked,omitempty"` // a link has opened or closed somewhere
 	// Markers are the IDs of censuses that the sender announces without asking (markers.go).
@@ -71,10 +70,6 @@ type question struct {
 	Kept []groupTime `json:"kept,omitzero"`
 }
 
-// isOlder reports whether a broker of release 0.6.0 has sent or relayed the query. Later releases
-// always send Stalls, even if there are none.
-func (q *question) isOlder() bool { return q.Stalls == nil }
-
 type groupTime struct {
 	Group key       `json:"group"`
 	Time  orderTime `json:"stamp"`
@@ -95,9 +90,8 @@ type neighbour struct {
 	isOverdue bool
 	awaitedBy []*visit
 
-	knowsParts bool
-	hasAsked   bool // it has sent a query since it was last told of a changed link
-	wasAsked   bool // this broker has sent it a query
+	hasAsked bool // it has sent a query since it was last told of a changed link
+	wasAsked bool // this broker has sent it a query
 	// askedIn and askedOut are the Asked lists of the last queries from the neighbour and to it.
 	askedIn, askedOut []message.BrokerID
 }
@@ -139,14 +133,10 @@ func (t *Table) SendClock(l *channels.Link) {
 
 func (t *Table) linkOpened(l *channels.Link) {
 	t.linkChangedAt = t.Runtime.Mono()
-	if l.Level < network.RoamingLevel {
-		return
-	}
 	n := &neighbour{Link: l}
 	t.neighbours = append(t.neighbours, n)
 	t.byLink[l] = n
 	t.send(n, command{KnowsParts: true})
-	t.send(n, command{}) // release 0.6.0 greets with an empty command, so send that too
 }
 
 func (t *Table) linkClosed(l *channels.Link) {
@@ -189,7 +179,6 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		t.linkOpenedAt = t.clock.next()
 		t.noteRelink(nil)
 	}
-	n.knowsParts = n.knowsParts || x.KnowsParts
 	switch {
 	case x.IsRelinked:
 		// A broker sends IsRelinked only to brokers that have queried it. A peer without a permission for

@@ -22,7 +22,6 @@ import (
 
 const (
 	// signPeriod is how often a broker sends an asker a keep-alive while it works on the census.
-	// Without keep-alives, release 0.6.0 takes a neighbour for unresponsive.
 	signPeriod = 500 * time.Millisecond
 	// maxVisits limits the censuses that are open for one queue, and the queues that have any.
 	maxVisits = 100_000
@@ -214,7 +213,7 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 // same as last time, because in a large mesh the list would be most of each query.
 func (t *Table) sendQuestion(n *neighbour, v *visit, q question) {
 	x := command{ID: v.id, Queue: v.queue, Question: &q}
-	x.HasSameAsked = n.knowsParts && slices.Equal(q.Asked, n.askedOut)
+	x.HasSameAsked = slices.Equal(q.Asked, n.askedOut)
 	n.askedOut = q.Asked
 	if x.HasSameAsked {
 		q.Asked = nil
@@ -282,11 +281,9 @@ func (t *Table) finish(v *visit) {
 		}
 		own.HasConsumers = len(d.Consumers) > 0
 	}
-	if !v.question.isOlder() {
-		own.HasNoPart = len(own.Sightings) == 0 && t.givesUpPart(d)
-		own.Grants = true
-		own.Refused = v.refused
-	}
+	own.HasNoPart = len(own.Sightings) == 0 && t.givesUpPart(d)
+	own.Grants = true
+	own.Refused = v.refused
 	v.answer.Reports = append(v.answer.Reports, own)
 	v.done(&v.answer)
 }

@@ -2,7 +2,6 @@ package groups
 
 import (
 	"maps"
-	"slices"
 	"time"
 )
 
@@ -15,7 +14,7 @@ import (
 // confirmed.
 //
 // The grant for the whole queue covers all groups, except those that its holder has granted to
-// other brokers. Release 0.6.0 grants nothing.
+// other brokers.
 
 const (
 	// claimAfter is how many censuses in a row a broker runs for its own senders before it claims a
@@ -54,8 +53,6 @@ type sendGrants struct {
 	lostAllAt orderTime
 	// If recalledAllAt is later than forgotAt, this broker knows which grants other brokers may hold.
 	recalledAllAt, forgotAt orderTime
-	// hasOlderParty means that the last census reached a broker whose release has no send grants.
-	hasOlderParty bool
 }
 
 func (o *order) stillCounts(r *sendGrant, at orderTime) bool {
@@ -147,9 +144,6 @@ func (o *order) noteSend(k key) {
 // addClaims fills in RecallsAll and Claims (the send grants wanted) in a query that has Sends.
 func (o *order) addClaims(q *question, askedAt orderTime) {
 	q.RecallsAll = !o.knowsAllGrants()
-	if o.hasOlderParty {
-		return
-	}
 	o.limitGrants()
 	for _, k := range append([]key{noGroup}, q.Sends...) {
 		r := o.addGrant(k)
@@ -166,10 +160,9 @@ func (o *order) addClaims(q *question, askedAt orderTime) {
 // claims that this broker refuses.
 func (o *order) hearSends(q *question) (refused []key) {
 	now := o.t.clock.next()
-	// Release 0.6.0 does not say whether a sender waits for its census, so assume that one does. A
-	// broker that disagrees about isOneGroup has other group keys, so its send ends all grants.
+	// A broker that disagrees about isOneGroup has other group keys, so its send ends all grants.
 	hasOtherKeys := q.IsOneGroup != o.isOneGroup
-	if q.RecallsAll || q.isOlder() || (hasOtherKeys && len(q.Sends) > 0) {
+	if q.RecallsAll || (hasOtherKeys && len(q.Sends) > 0) {
 		o.lostAllAt = now
 	}
 	if len(q.Sends) == 0 || hasOtherKeys {
@@ -199,10 +192,6 @@ func (o *order) hearSends(q *question) (refused []key) {
 // settleGrants records the recalls and claims of a census that has reached all brokers with a part.
 func (o *order) settleGrants(c *census, reports []report) {
 	q := c.question
-	o.hasOlderParty = slices.ContainsFunc(reports, func(r report) bool { return !r.Grants })
-	if o.hasOlderParty {
-		o.lostAllAt = o.t.clock.next()
-	}
 	if len(q.Sends) == 0 {
 		return
 	}

@@ -142,8 +142,8 @@ func (o *order) endLeases(at orderTime, ends func(*lease) bool) {
 }
 
 // advertisedOwner returns a broker that advertises the bucket (hash class) of a group but has not
-// answered c, or "". Such a broker is unresponsive or older than 0.6.0, and sends back the messages
-// of groups that it does not own.
+// answered c, or "". Such a broker is unresponsive, and sends back the messages of groups
+// that it does not own.
 func (o *order) advertisedOwner(k key, g *group, c *census) message.BrokerID {
 	for _, cursor := range o.dest.Queue.Cursors() {
 		if !cursor.Ungrouped {

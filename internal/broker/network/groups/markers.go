@@ -31,11 +31,10 @@ func (t *Table) oweMarkers(v *visit, to []*neighbour) {
 	owed := slices.DeleteFunc(t.owed[v.queue], func(m owedMarker) bool {
 		return m.asker == q.Asker && m.number < q.Oldest
 	})
-	// Release 0.6.0 does not say when its censuses have ended, and reads one marker at a time.
-	mayWait := q.Number != 0 && len(owed) < maxOwed && len(t.owed) < maxVisits
+	mayWait := len(owed) < maxOwed && len(t.owed) < maxVisits
 	m := owedMarker{id: v.id, asker: q.Asker, number: q.Number, since: t.Runtime.Mono()}
 	for _, n := range to {
-		if mayWait && n.knowsParts {
+		if mayWait {
 			m.to = append(m.to, n)
 		} else {
 			t.send(n, command{ID: v.id, Queue: v.queue})

@@ -43,8 +43,7 @@ type order struct {
 	changedAt orderTime
 	// isCalm, which is never set with hasOwners, means that no broker has a forwarded message from
 	// before changedAt. No message then needs a census.
-	isCalm     bool
-	olderPeers int // counts the waits for messages to return from peers that answer no census
+	isCalm bool
 
 	subscribers
 	censuses

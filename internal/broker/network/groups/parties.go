@@ -135,8 +135,7 @@ func (t *Table) addPath(queue string, peer message.BrokerID) {
 // isOptional reports whether a census that is limited to the brokers with a part may skip n.
 func (t *Table) isOptional(n *neighbour, v *visit) bool {
 	_, isPath := t.paths[pathKey(v.queue, n.Peer)]
-	// A neighbour of an older release may have a part without saying so.
-	if isPath || !n.knowsParts {
+	if isPath {
 		return false
 	}
 	d := t.Dests.Find(queueNamed(v.queue))

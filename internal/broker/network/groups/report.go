@@ -181,11 +181,6 @@ func (o *order) hearStalls(q *question) {
 	for _, s := range q.Stalls {
 		request(s.Group, s.Time)
 	}
-	if q.isOlder() { // release 0.6.0 sends no Stalls, so read for all its groups
-		for _, k := range q.Groups {
-			request(k, never)
-		}
-	}
 	if len(o.requests) > 0 {
 		o.readAhead()
 	}
@@ -273,9 +268,8 @@ func (o *order) isCrossing(e *queue.Entry, next message.BrokerID) bool {
 		if !waitsForLink && (e == nil || !c.Holds(e)) {
 			return false
 		}
-		// Ignore a neighbour of release 0.6.0, which would not report that its queue is full.
 		return slices.ContainsFunc(o.t.neighbours, func(n *neighbour) bool {
-			return n.Peer == subscriptionOf(c).Peer && n.knowsParts && !n.isOverdue
+			return n.Peer == subscriptionOf(c).Peer && !n.isOverdue
 		})
 	})
 }

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"slices"
 	"time"
 
 	"hopwire/internal/broker/core"
@@ -181,19 +180,4 @@ func WithOrderTime(d *dest.Destination, e *queue.Entry, m *message.Message) *mes
 		m.Arrival = o.PlaceOf(e).OrderTime
 	}
 	return m
-}
-
-// AwaitOlderPeer keeps the groups of a queue without owners waiting for the messages that come back
-// from a peer, until release is called. It returns nil if a census can ask that peer.
-func (t *Table) AwaitOlderPeer(d *dest.Destination, peer message.BrokerID) (release func()) {
-	o := orderOf(d)
-	takesPart := func(n *neighbour) bool { return n.Peer == peer && n.takesPart }
-	if o == nil || o.hasOwners || slices.ContainsFunc(t.neighbours, takesPart) {
-		return nil
-	}
-	o.olderPeers++
-	return func() {
-		o.olderPeers--
-		d.ConsumersChanged()
-	}
 }

@@ -41,8 +41,6 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 		return wait{cause: forOwner}
 	case o.scan != nil, o.hasAnnouncedStop: // once a stop is announced, the entry must stay here
 		return wait{cause: forStore}
-	case o.olderPeers > 0 && !message.Visited(e.Message.BrokerPath, o.self()):
-		return wait{cause: forEarlier}
 	case o.isCalm, o.isOutsider(c):
 		return o.waitInQueue(c, p, choosesOwner)
 	case g == nil:

@@ -87,9 +87,7 @@ type relayKey struct {
 }
 
 // CanUse reports whether a link carries inquiries.
-func CanUse(l *channels.Link) bool {
-	return l.Level >= network.RoamingLevel && l.Trusted
-}
+func CanUse(l *channels.Link) bool { return l.Trusted }
 
 // linkTo returns the newest link to a neighbour that carries inquiries, or nil.
 func (x *Exchange) linkTo(peer message.BrokerID) *channels.Link {

@@ -14,7 +14,7 @@ import (
 // the message also crosses to a neighbour that has a durable subscriber, and a virtual destination
 // of that neighbour may put it into a queue. This file asks for which messages that holds.
 
-// forwardsKind is the kind of a forwardsCommand. Releases before 0.8.0 ignore it.
+// forwardsKind is the kind of a forwardsCommand.
 const forwardsKind = "forwards"
 
 // maxSelectorBytes keeps an answer within the size of a command, even if JSON escapes each byte.
@@ -34,8 +34,9 @@ func sendForwards(l *channels.Link, c forwardsCommand) {
 
 // forwardsQuestion is an open question.
 type forwardsQuestion struct {
-	link      *channels.Link
-	selectors []*selector.Selector
+	link *channels.Link
+	wait *channels.Wait
+	done func([]*selector.Selector)
 }
 
 // AskAboutForwards implements admin.Neighbours.
@@ -50,7 +51,7 @@ func (x *Exchange) AskAboutForwards(topic *dest.Destination, done func([]*select
 	}
 	for _, h := range topic.PeerBindings {
 		for _, l := range x.channels.To(h.Sub.Metadata.Peer) {
-			if l.AfterRoundTrip != nil && l.Terms.Permits(topic.Name) {
+			if l.Forwards && l.Terms.Permits(topic.Name) {
 				left++
 				x.askLinkAboutForwards(l, topic.Name, func(selectors []*selector.Selector) {
 					all = append(all, selectors...)
@@ -67,20 +68,12 @@ func (x *Exchange) askLinkAboutForwards(l *channels.Link, topic message.Destinat
 	done func([]*selector.Selector)) {
 	x.lastID++
 	id := x.lastID
-	x.forwards[id] = &forwardsQuestion{link: l}
-	finish := func() {
-		if q := x.forwards[id]; q != nil {
-			delete(x.forwards, id)
-			done(q.selectors)
-		}
-	}
 	sendForwards(l, forwardsCommand{ID: id, Topic: topic.Name})
-	wait := l.Await("a virtual destination", finish)
-	// An older release never answers. Any answer has arrived when a round trip behind it has ended.
-	l.AfterRoundTrip(func() {
-		wait.Stop()
-		finish()
+	wait := l.Await("a virtual destination", func() {
+		delete(x.forwards, id)
+		done(nil)
 	})
+	x.forwards[id] = &forwardsQuestion{link: l, wait: wait, done: done}
 }
 
 func (x *Exchange) onForwards(l *channels.Link, body string) (valid bool) {
@@ -91,12 +84,15 @@ func (x *Exchange) onForwards(l *channels.Link, body string) (valid bool) {
 	if c.Topic != "" {
 		sendForwards(l, forwardsCommand{ID: c.ID, Selectors: x.queueSelectors(l, c.Topic)})
 	} else if q := x.forwards[c.ID]; q != nil && q.link == l {
-		q.selectors = nil
+		delete(x.forwards, c.ID)
+		q.wait.Stop()
+		var selectors []*selector.Selector
 		for _, text := range c.Selectors {
 			if parsed, err := selector.Parse(text); err == nil {
-				q.selectors = append(q.selectors, parsed)
+				selectors = append(selectors, parsed)
 			}
 		}
+		q.done(selectors)
 	}
 	return true
 }

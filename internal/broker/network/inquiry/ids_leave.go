@@ -14,7 +14,7 @@ import (
 // A broker that stops cleanly leaves a copy of its ids (duplicateWindow) with each neighbour that
 // would ask about them. This file sends the copy, and ids_kept.go receives it.
 
-// idsKind is the kind of an idsCommand. Releases before 0.7.0 ignore it.
+// idsKind is the kind of an idsCommand.
 const idsKind = "ids"
 
 // idsCommand is the JSON of a command.

@@ -85,8 +85,6 @@ type creditPool struct {
 	charged    int32      // counts all messages forwarded through the pool; may wrap around
 
 	load remoteLoad // the consumers' unfinished messages, for preferLocalConsumers
-
-	lastGrouped *message.MessageID // of the last forwarded message with a JMSXGroupID, or nil
 }
 
 type poolMember struct {
@@ -153,7 +151,6 @@ func (p *Peering) endPool(s *creditPool) {
 	if !s.via.Sink.(network.Balancer).Linked() { // the link has ended, and not the consumers
 		return
 	}
-	s.awaitOlderPeer()
 	st.churns = st.churns || s.slowStart
 	if st.former == nil {
 		st.former = map[message.BrokerID]*network.Subscription{}
@@ -214,9 +211,6 @@ func (s *creditPool) Admit() message.Decision {
 // Charge implements queue.Pacer. A message that already has a target broker uses no credit, because
 // the broker that chose the target has already used its own credit for it.
 func (s *creditPool) Charge(e *queue.Entry) (more bool) {
-	if e.Message.GroupID != "" {
-		s.noteGrouped(e.Message)
-	}
 	if to := network.Targets(e.Message); len(to) == 0 || to[0] == s.p.beyond {
 		s.charge(e)
 	}
@@ -381,7 +375,7 @@ func (s *creditPool) hasDetours() bool {
 
 // relieves reports whether a route may forward a message that has reached its target broker,
 // although a local consumer wants it. If the route's consumers joined while the message was already
-// waiting, no idle report is needed; older peers send none. A message with a JMSXGroupID is never
+// waiting, no idle report is needed. A message with a JMSXGroupID is never
 // forwarded this way, because the later messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	s := n.p.state.Get(d).pools[n.origin()]

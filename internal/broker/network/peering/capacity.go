@@ -61,8 +61,7 @@ func (p *Peering) ask(via *network.Subscription, q network.CapacityQuery,
 	link := via.Sink.(network.Balancer)
 	p.queries.lastID++
 	q.ID = p.queries.lastID
-	peerCannotAnswer := q.AsksIdle && !link.Shares()
-	if !q.Fits() || peerCannotAnswer {
+	if !q.Fits() {
 		done(refusedReport(q), true)
 		return
 	}
@@ -148,9 +147,7 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	case q.Broker == p.rt.ID && q.AsksIdle:
 		report(p.localIdleReport(d, p.hasRival(d, from, q)))
 	case q.Broker == p.rt.ID:
-		r := p.localCapacity(d, p.hasRival(d, from, q))
-		r.Has = q.Message != "" && p.stillHas(d, q.Message)
-		report(r)
+		report(p.localCapacity(d, p.hasRival(d, from, q)))
 	case q.Broker == p.beyond && q.AsksIdle:
 		p.summaryIdleReport(from, d, report)
 	case q.Broker == p.beyond:

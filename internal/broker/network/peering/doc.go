@@ -26,7 +26,6 @@
 //	inbound*.go       a peer's bridge that has connected to this broker
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
 //	route_groups.go   the subscriptions that lead to the owners of message groups
-//	older_groups.go   the order of message groups beside a broker before 0.6.0
 //	temp_barrier.go   requests that wait until ActiveMQ knows their reply consumer
 //	parts.go          the calls that are passed on to the packages below
 //	stop.go           what a clean stop waits for

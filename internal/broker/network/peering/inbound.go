@@ -116,7 +116,7 @@ func (b *Inbound) report(kind event.Kind) {
 	if c := b.conn; b.isOneWay() {
 		e := event.Event{Kind: kind, Peer: c.Peer.Name, Count: b.sender.Received(),
 			Text: c.Remote.Address + " as " + c.ClientID}
-		if c.Remote.HopwireLevel >= network.SurveyLevel {
+		if c.Peer.Hopwire {
 			e.Surveyed = c.Peer.ID
 		}
 		b.p.rt.Emit(e)

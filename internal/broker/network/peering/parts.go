@@ -37,7 +37,6 @@ type messageGroups interface {
 	dest.MessageGroups
 	SendClock(l *channels.Link)
 	RouteWithdrawn(d *dest.Destination, c *queue.Cursor, buckets network.Buckets)
-	AwaitOlderPeer(d *dest.Destination, peer message.BrokerID) (release func())
 }
 
 func (p *Peering) createParts(d Deps) {

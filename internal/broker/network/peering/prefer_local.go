@@ -404,8 +404,8 @@ func (s *creditPool) askLoad(longestTrip time.Duration, done func()) {
 	s.p.rt.Soon(func() { s.p.waitFor(func() bool { return s.claims() == 0 }, settleSteps, ask) })
 }
 
-// loadIn returns the load in a report. Hopwire 0.6.0 does not state it, so it is derived from the
-// room. The room of consumers in slow start only says whether they want a message.
+// loadIn returns the load in a report. A hub does not state that of its spokes, so it is derived
+// from the room. The room of consumers in slow start only says whether they want a message.
 func (s *creditPool) loadIn(r network.CapacityReport) int {
 	switch {
 	case r.HasLoad:

@@ -98,8 +98,8 @@ func (n *subscription) pool(d *dest.Destination) *creditPool {
 func (n *subscription) shares() bool { return shares(n.sub) }
 
 func shares(s *network.Subscription) bool {
-	b, ok := s.Sink.(network.Balancer)
-	return ok && s.Prefetch > 0 && b.Shares()
+	_, ok := s.Sink.(network.Balancer)
+	return ok && s.Prefetch > 0
 }
 
 // Refused implements queue.Pacer. It asks for an idle report if the entry waits for one.

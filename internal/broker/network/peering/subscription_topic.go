@@ -43,8 +43,8 @@ func (n *subscription) Missed(sequence int64) bool {
 	return n.startSequence >= sequence && n.sub.Addresser == nil
 }
 
-// recover forwards the messages that a topic has kept, for a remote retroactive consumer. A peer
-// of network.DeviceLevel gets the retained message from package retained instead.
+// recover forwards the messages that a topic has kept, for a remote retroactive consumer. A
+// Hopwire peer gets the retained message from package retained instead.
 func (n *subscription) recover(topic *dest.Destination) {
 	retroactive := n.sub.Info.Retroactive || topic.Policy.AlwaysRetroactive
 	if !n.sub.Renewed && retroactive && topic.PrepareRecovery() {

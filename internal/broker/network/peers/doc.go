@@ -3,7 +3,7 @@
 //
 // # The state of a peer
 //
-// Each Hopwire broker that has had a link of network.DeviceLevel has a row in one table (state.go).
+// Each Hopwire broker that has had a link has a row in one table (state.go).
 // Whatever waits for a peer asks [Directory.State], and listens to [Directory.Retired].
 //
 //	         its last link ends          an operator, its hand-over,

@@ -16,7 +16,7 @@ import (
 
 // The keys of the records are these prefixes and a peer's id.
 const (
-	// namePrefix has the name of a peer that may return. Releases before 0.6.0 know only this record.
+	// namePrefix has the name of a peer that may return. A store before 0.6.0 has only this record.
 	namePrefix = "neighbour/id/"
 	// rowPrefix has a rowRecord in JSON.
 	rowPrefix  = "neighbour/state/"
@@ -192,7 +192,7 @@ func (d *Directory) forget(r *row) {
 	}
 }
 
-// ChannelOpened records a link of network.DeviceLevel. isTrusted is channels.Link.Trusted.
+// ChannelOpened records a link to a Hopwire peer. isTrusted is channels.Link.Trusted.
 func (d *Directory) ChannelOpened(peer message.BrokerID, name string, isTrusted bool) {
 	isNew := !d.Counts(peer)
 	if isNew {

@@ -1,5 +1,5 @@
-// Package retained stores the topics' retained messages, and shares them with the Hopwire brokers
-// of network.DeviceLevel. The messages themselves are in the topics' recovery buffers, from which
+// Package retained stores the topics' retained messages, and shares them with other Hopwire
+// brokers. The messages themselves are in the topics' recovery buffers, from which
 // new subscribers get them as on a single broker. This package owns their versions, their records
 // in the store, and the tombstones of cleared ones.
 //

@@ -20,7 +20,7 @@ const (
 	hubFrame   frameKind = 'H'
 	spokeFrame frameKind = 'S'
 	// pairFrame precedes the hubFrame of a broker that acts as a hub only because it and its peer have
-	// no other peers. Older releases ignore the frame, and send such a broker everything.
+	// no other peers.
 	pairFrame frameKind = 'P'
 	// wantFrame asks for the entries that match a filter, and for their changes until unwantFrame.
 	// doneFrame follows the matching entries.

@@ -302,8 +302,7 @@ func (t *Table) giveRefilled(d *dest.Destination, e *entry, evictedAt uint64) {
 	}
 }
 
-// republish gives a retained message to the retroactive consumers behind ActiveMQ and older
-// brokers.
+// republish gives a retained message to the retroactive consumers behind ActiveMQ.
 func (t *Table) republish(d *dest.Destination, m *message.Message) {
 	for _, b := range slices.Clone(d.Bridges) {
 		s := b.Subscription()

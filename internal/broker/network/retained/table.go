@@ -22,7 +22,7 @@ import (
 )
 
 // recordPrefix and a topic's name are the key of its record. The value is the header, which
-// releases before network.DeviceLevel neither write nor read. A tombstone has no message.
+// the records of early releases lack. A tombstone has no message.
 const recordPrefix = "retained/"
 
 const sweepPeriod = time.Minute

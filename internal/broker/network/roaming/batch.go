@@ -45,8 +45,7 @@ func (w *Network) inBatch(f func()) {
 // addToBatch adds a flooded claim to the command that inBatch will send to a neighbour. If it
 // returns false, the caller must send x.
 func (w *Network) addToBatch(n *neighbour, x *command) bool {
-	// An older release, recognized by not listing its direct peers, would read only the first claim.
-	if !w.batch.isOpen || x.Claim == nil || x.Echo || !w.channels.SendsLists(n.Peer) {
+	if !w.batch.isOpen || x.Claim == nil || x.Echo {
 		return false
 	}
 	// Consecutive IDs are from one batch of one broker, so the claims have the same path.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // A broadcast is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
@@ -19,17 +18,15 @@ type broadcast struct {
 	Request json.RawMessage `json:"request,omitempty"`
 	Users   []user          `json:"users,omitempty"` // whose permissions limit the request
 
-	// Late replaces Request in a broadcast that has waited for an absent broker. It has its own JSON
-	// key because 0.5.0 ignores Time, and would also remove the jobs that were scheduled after the
-	// request.
+	// Late replaces Request in a broadcast that has waited for an absent broker.
 	Late json.RawMessage `json:"late,omitempty"`
 	// Time is when the request was made, and Clock the sender's present time, in ms since 1970.
 	Time  int64 `json:"time,omitempty"`
 	Clock int64 `json:"clock,omitempty"`
-	// Lead is how far the brokers' shared clock is ahead of Clock, in ms; nil before release 0.7.0.
+	// Lead is how far the brokers' shared clock is ahead of Clock, in ms.
 	Lead *int64 `json:"lead,omitempty"`
 
-	// IsProbe means that the broadcast goes only along command.To. Releases before 0.7.0 flood it.
+	// IsProbe means that the broadcast goes only along command.To.
 	IsProbe bool `json:"probe,omitempty"`
 
 	// Fetch, if set, names the queues from which a polling consumer wants a message.
@@ -178,8 +175,6 @@ func (w *Network) probeAlong(x command, path []message.BrokerID, done func(incom
 	switch n := w.linkTo(path[0]); {
 	case n == nil || !n.mayCross(&x):
 		done(true)
-	case n.Level < network.RoamingLevel: // the peer knows no broadcasts, so the round trip ends here
-		done(false)
 	default:
 		x.ID = w.newID()
 		x.To = path[1:]
@@ -214,7 +209,7 @@ func (w *Network) passBroadcast(x *command, leftOut []message.BrokerID, done fun
 func (w *Network) broadcastAudience(x *command) []*neighbour {
 	return slices.DeleteFunc(slices.Clone(w.links), func(n *neighbour) bool {
 		// A broadcast without a request crosses only the links that carry this broker's advisories.
-		return n.Level < network.RoamingLevel || (x.Broadcast.text() == nil && !n.Receives)
+		return x.Broadcast.text() == nil && !n.Receives
 	})
 }
 

@@ -13,7 +13,6 @@ import (
 
 // AnswerTime is how long a broker may take for its own answer to a claim. After that time it
 // confirms the claim as incomplete, so that its full disk does not keep the client out elsewhere.
-// In releases before 0.7.0, this time limits the whole echo.
 const AnswerTime = 2 * time.Second
 
 // ConnectTime orders the connections of one client id. It is the time of the connect on the
@@ -90,7 +89,7 @@ type Claim struct {
 	// Connection is set if the claim is for the client id alone (package clientids).
 	Connection *Connection `json:"connection,omitempty"`
 	// Refuses is set if this claim refuses another broker's login, because the client id is in use. It
-	// is the connect time of that login. Releases before 0.7.0 do not send it.
+	// is the connect time of that login.
 	Refuses ConnectTime `json:"refuses,omitempty"`
 }
 

@@ -28,9 +28,8 @@ type command struct {
 	Resync    uint64          `json:"resync,omitempty"`  // id of a request to repeat all claims
 	Echoed    uint64          `json:"echoed,omitempty"`  // confirms the flooded command with this ID
 	Claim     *Claim          `json:"claim,omitempty"`
-	Payload   json.RawMessage `json:"note,omitempty"`   // a session message
-	Broadcast *broadcast      `json:"notice,omitempty"` // sent from network.RoamingLevel on
-	Reply     json.RawMessage `json:"reply,omitempty"`  // sent only by release 0.5.0; ignored
+	Payload   json.RawMessage `json:"note,omitempty"` // a session message
+	Broadcast *broadcast      `json:"notice,omitempty"`
 
 	Incomplete bool `json:"doubt,omitempty"` // with Echoed: a broker objected or did not answer
 	// Others is sent with Role. It lists the brokers whose subscriptions the sender cannot pass on, so
@@ -50,7 +49,7 @@ type command struct {
 	Reads [][]string `json:"reads,omitempty"`
 
 	// IsCovered means that the sender has reached all its direct peers, so the receiver need not pass
-	// the flood on to them. Releases before 0.7.0 neither read the flag nor pass it on.
+	// the flood on to them.
 	IsCovered bool `json:"covered,omitempty"`
 	// More holds further claims that are sent in this command. They all have the same For as Claim.
 	More []Claim `json:"more,omitempty"`
@@ -218,7 +217,6 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 		w.echoed(x.Echoed, from.Peer, x.Incomplete)
 	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Payload != nil, x.Broadcast != nil:
 		return w.arrive(from, x)
-	case x.Reply != nil:
 	default:
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 
 // A fetch is a broadcast that names the queues of a polling consumer. A broker confirms the fetch
 // when it has forwarded a message for that consumer, or has none. It first waits for the brokers
-// behind it, whose messages pass through its own queue. Releases before 0.7.0 confirm at once.
+// behind it, whose messages pass through its own queue.
 
 // FetchHandler forwards one message of the given queues toward a broker, if the permissions allow
 // reading them. It calls done when the next broker has the message, or if there is no message.

@@ -6,7 +6,6 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // Scope says whose state a Network carries. It is also the kind of the network's commands on a
@@ -23,7 +22,7 @@ const (
 )
 
 // reachOf returns the longest path that may include a link, in hops. It is 0 if the link's
-// connector settings or protocol level keep it out of the scope.
+// connector settings keep it out of the scope.
 func (s Scope) reachOf(l *channels.Link) int {
 	t, reach := &l.Terms, maxHops
 	switch s {
@@ -32,7 +31,7 @@ func (s Scope) reachOf(l *channels.Link) int {
 			return 0
 		}
 	case Clients, Durables:
-		if l.Level < network.RoamingLevel || t.StaticBridge {
+		if t.StaticBridge {
 			return 0
 		}
 	case Alone:

@@ -256,7 +256,6 @@ func (a *arrival) nextSource() {
 			a.pull(a.holders[id], &pull{All: true})
 		}
 		clear(a.holders)
-		s.client.arrived()
 	}
 }
 

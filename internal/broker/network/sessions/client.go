@@ -33,8 +33,6 @@ type client interface {
 	completePull(p *pull, to roaming.Route)
 	// pulled is called on the session that has left, before it hands its messages over.
 	pulled(p *pull)
-	// arrived is called when the session has no source left.
-	arrived()
 
 	// The remaining methods let the session outlive its broker (kept.go and retire.go).
 

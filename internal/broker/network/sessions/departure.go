@@ -89,13 +89,7 @@ func (s *session) leave(c *roaming.Claim) *sessionState {
 }
 
 func (s *session) sendState(st *sessionState, to roaming.Route) {
-	hasHistory := len(st.Consumed) > 0 || len(st.Ended) > 0
-	if whole := s.send(to, sessionMessage{State: st}); !whole && hasHistory {
-		// Older releases ignore fragments, but can take the session without its history.
-		st.Consumed = nil
-		st.Ended = nil
-		s.send(to, sessionMessage{State: st})
-	}
+	s.send(to, sessionMessage{State: st})
 }
 
 // depart puts the session into the state "left", in which it accepts no handed-over messages.

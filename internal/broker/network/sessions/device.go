@@ -254,5 +254,3 @@ func (s *Device) acceptLate(st *sessionState) {
 func (s *Device) completePull(*pull, roaming.Route) {}
 
 func (s *Device) pulled(*pull) { s.PacketIDs.forgetAll() }
-
-func (s *Device) arrived() {}

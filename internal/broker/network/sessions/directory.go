@@ -147,7 +147,7 @@ type holds struct {
 	Left        bool                `json:"left,omitempty"`
 	Gone        bool                `json:"gone,omitempty"`
 
-	// The remaining fields let the neighbour continue the subscription. They are sent from 0.6.0 on.
+	// The remaining fields let the neighbour continue the subscription.
 	Subscribed roaming.ConnectTime `json:"subscribed,omitempty"` // Subscription.ConnectTime; never 0
 	Selector   string              `json:"selector,omitempty"`
 	NoLocal    bool                `json:"noLocal,omitempty"`
@@ -166,11 +166,11 @@ type listMark struct {
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
 	// Run identifies the sender's run. Stored is the highest connect time in its store at its start,
-	// and Synced the highest that is on its disk now. They come with Begins, from 0.6.0 on.
+	// and Synced the highest that is on its disk now. They come with Begins.
 	Run    uint64              `json:"run,omitempty"`
 	Stored roaming.ConnectTime `json:"stored,omitempty"`
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
-	// Number orders the lists of one Run. It comes with Run, from 0.7.0 on.
+	// Number orders the lists of one Run. It comes with Run.
 	Number uint64 `json:"number,omitempty"`
 }
 

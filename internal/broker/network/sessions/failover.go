@@ -8,8 +8,8 @@ import (
 
 // When a device's broker dies, its neighbours keep the device's messages in their network durable
 // subscriptions. With roamingClients, they usually hand these messages over when the device
-// connects (kept.go). They cannot do so without that setting, if the device's broker is older than
-// 0.6.0, or if they have not missed that broker yet.
+// connects (kept.go). They cannot do so without that setting, or if they have not missed that
+// broker yet.
 //
 // A device that connects to such a neighbour finds no session, and subscribes again. That tells the
 // neighbour what the listing does not, so the neighbour then gives the messages to its own session.

@@ -126,8 +126,6 @@ func (s *session) resume() {
 	case len(h.Sources) > 0:
 		s.freeze()
 		s.arrive().advance()
-	default:
-		s.client.arrived()
 	}
 	s.t.directory.active = true
 }

@@ -170,19 +170,18 @@ type progress struct {
 	Done   bool   `json:"done,omitempty"`
 }
 
-// send sends a session message. whole is false if it needed fragments, which older releases ignore.
-func (s *session) send(to roaming.Route, m sessionMessage) (whole bool) {
+// send sends a session message.
+func (s *session) send(to roaming.Route, m sessionMessage) {
 	m.ClientID = s.header.ClientID
 	m.Login = s.claim().Login
-	return s.t.send(to, m)
+	s.t.send(to, m)
 }
 
-func (t *table) send(to roaming.Route, m sessionMessage) (whole bool) {
+func (t *table) send(to roaming.Route, m sessionMessage) {
 	text := m.encode()
 	if len(text) > roaming.MaxPayloadBytes {
 		t.sendFragments(to, text)
-		return false
+		return
 	}
 	t.network.Send(to, text)
-	return true
 }

@@ -77,7 +77,7 @@ func (t *table) onMessage(m *sessionMessage, from roaming.Route) (valid bool) {
 // onState gives a session state to the waiting claim, or else to the session. Either may be nil.
 func (t *table) onState(st *sessionState, cl *claim, s *session) {
 	for _, sub := range st.Subscriptions {
-		sub.ConnectTime = cmp.Or(sub.ConnectTime, st.ConnectTime) // an older release sends none
+		sub.ConnectTime = cmp.Or(sub.ConnectTime, st.ConnectTime) // the peer may have omitted it
 	}
 	switch {
 	case cl != nil && len(cl.states) < maxStates:

@@ -7,7 +7,6 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
-	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
@@ -69,48 +68,6 @@ func (s *subscriber) setAside(sub *Subscription, d *dest.Durable) (name string) 
 	d.History = nil
 	d.SwapNames(s.durable(s.createDurable(sub, true)))
 	return d.Key.Name
-}
-
-func (s *subscriber) arrived() { s.t.rt.Soon(s.correctName) }
-
-// correctName moves the messages of an idle subscription that setAside has renamed into a new one
-// whose stored header has the client's name. Releases before 0.5.0 look only at that header.
-func (s *subscriber) correctName() {
-	t, h := s.t, &s.header
-	if t.byClientID[h.ClientID] != s.session || t.claims[h.ClientID] != nil {
-		return
-	}
-	old, d := s.subscriptions[jmsFilter], s.durable(s.durableKey.Name)
-	if old == nil || d == nil || !d.IsRenamed() || d.InUse() {
-		return
-	}
-	isMoving := h.left() || len(h.Sources) > 0 || len(old.Parts) > 0
-	inTransaction := d.Dest.Queue.Withheld() > 0
-	d.Dest.Queue.EachHeld(func(*queue.Entry) { inTransaction = true })
-	if isMoving || inTransaction || (t.rt.Stopping() && d.Size() > 0) {
-		return
-	}
-	defer t.journal.End(t.journal.Begin())
-	s.adoptedOwner = d.Owner()
-	d.History = nil
-	d.Successor = nil
-	d.RevertName()
-	sub := new(*old)
-	sub.Parts = []part{{Name: d.Key.Name, ConnectTime: livePart}}
-	s.createDurable(sub, false)
-	s.store(sub)
-	h.Sources = []source{t.liveSource()}
-	s.save()
-	s.freeze()
-	// The new durable subscription must set the redelivered flag on the same late messages as the old.
-	s.applyGap()
-	s.applyStates()
-	if s.arrival == nil {
-		s.arrive()
-	} else {
-		t.network.Flood(s.claim(), nil) // the earlier brokers need the new address
-	}
-	s.resumeArrival(nil)
 }
 
 func (s *subscriber) willTopic() uint64 { return 0 }

@@ -324,9 +324,6 @@ func (t *Subscribers) Closed(d *dest.Durable) {
 		return
 	}
 	s.conn = nil
-	if d.IsRenamed() {
-		t.rt.Soon(s.correctName)
-	}
 	if s.contested { // the consumer on the other broker can have the session now
 		t.network.Flood(s.claim(), nil)
 	}

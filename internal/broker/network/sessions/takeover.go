@@ -201,7 +201,7 @@ func (s *session) merge(st *sessionState) (added []*Subscription) {
 	s.header.Born = max(s.header.Born, st.Born)
 	s.history.merge(st.Consumed)
 	s.header.Generation = max(s.header.Generation, st.Generation)
-	if !st.Asks { // an older release ends its copy of the session without a last claim
+	if !st.Asks { // no last claim will follow, for example after a state from listings
 		s.continueFrom(st.topics())
 	}
 	return added

@@ -21,8 +21,7 @@ import (
 
 const (
 	// Two devices are suspected to share a client id when two brokers take it from each other's open
-	// connection suspectRounds times in a row, each within roundTime. Older releases take 6 times for
-	// proof. They never see that many, because a probe ends the count.
+	// connection suspectRounds times in a row, each within roundTime.
 	suspectRounds = 5
 	roundTime     = time.Minute
 	// Two devices with one id are also suspected if the old connection sends a packet this long after

@@ -53,7 +53,7 @@ func (t *Table) answersTo(peer message.BrokerID) *answers {
 	a := t.answers[peer]
 	if a == nil {
 		a = &answers{peer: peer, link: t.findLink(func(l *link) bool {
-			return l.Peer == peer && l.Receives && l.answersQueries()
+			return l.Peer == peer && l.Receives
 		})}
 		t.answers[peer] = a
 	}

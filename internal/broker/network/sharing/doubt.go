@@ -79,7 +79,7 @@ func (g *group) addBorrower(peer message.BrokerID, name string) *borrower {
 
 // noteBorrower stores a link's peer as a borrower. It is called before the group lends on the link.
 func (g *group) noteBorrower(l *link) {
-	if l.answersQueries() && !l.Closed && g.borrowerOf(l.Peer) == nil {
+	if !l.Closed && g.borrowerOf(l.Peer) == nil {
 		g.askOn(g.addBorrower(l.Peer, l.PeerName), l)
 	}
 }
@@ -239,7 +239,7 @@ func (g *group) conclude(q *query, consumed bool) {
 // doubtLoans puts in doubt the entries that were lent on a link which has closed.
 func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 	p := g.borrowerOf(l.Peer)
-	if p == nil || !l.answersQueries() {
+	if p == nil {
 		for _, e := range lent {
 			g.sub.Dest.MarkRedelivered(e) // a member may have received the message
 			g.takeBack(e)
@@ -294,7 +294,7 @@ func (t *Table) linkToAsk(peer message.BrokerID) *link {
 	if !t.Channels.HasDynamic(peer) {
 		return nil
 	}
-	return t.findLink(func(l *link) bool { return l.Peer == peer && l.Forwards && l.answersQueries() })
+	return t.findLink(func(l *link) bool { return l.Peer == peer && l.Forwards })
 }
 
 func (g *group) askOn(p *borrower, l *link) {
@@ -310,15 +310,13 @@ func (g *group) askOn(p *borrower, l *link) {
 }
 
 // askReturningPeer repeats the open queries on a new link that forwards. It gives up on a borrower
-// that has been replaced, or whose release answers no query.
+// that has been replaced.
 func (g *group) askReturningPeer(l *link) {
 	for _, p := range slices.Clone(g.doubts.borrowers) {
 		switch {
 		case p.link != nil:
-		case p.peer == l.Peer && l.answersQueries():
+		case p.peer == l.Peer:
 			g.askOn(p, l)
-		case p.peer == l.Peer: // the peer now runs an earlier release, which answers no queries
-			g.giveUp(p)
 		case p.absence.IsReplacedBy(l.Address):
 			g.giveUp(p)
 		}

@@ -199,7 +199,7 @@ func (g *group) end(c endCommand, why string) {
 	}
 	t.endsSeen[c.ID] = true
 	for _, l := range t.greeted {
-		if l.understands(g.name) && g.isVisibleOn(l) {
+		if validName(g.name) && g.isVisibleOn(l) {
 			l.Send(kindEnd, string(encode(c)))
 		}
 	}

@@ -69,13 +69,6 @@ func (t *Table) findLink(match func(*link) bool) *link {
 	return nil
 }
 
-// understands reports whether the peer accepts commands about a group. A command about a group that
-// it does not accept would make the peer close the link.
-func (l *link) understands(group string) bool {
-	isJMS := network.JMSSubscriptionOf(group) != ""
-	return validName(group) && (!isJMS || l.Level >= network.JMSGroupLevel)
-}
-
 func (t *Table) listenToLinks() {
 	t.Channels.Opened.Add(t.linkOpened)
 	t.Channels.Closed.Add(t.linkClosed)
@@ -112,7 +105,7 @@ func (t *Table) notePeer(id message.BrokerID) {
 // sendToFeeders sends a command on each link over which this broker forwards.
 func (t *Table) sendToFeeders(kind, body string) {
 	for _, c := range t.Channels.All() {
-		if l := t.links[c]; l != nil && l.Forwards && (kind == kindHello || l.understands(body)) {
+		if l := t.links[c]; l != nil && l.Forwards && (kind == kindHello || validName(body)) {
 			c.Send(kind, body)
 		}
 	}
@@ -142,7 +135,7 @@ func (t *Table) linkOpened(c *channels.Link) {
 	// Only the answer to kindAsk shows that a group has ended while the link was down.
 	fromPeer := func(mr *memberRoutes) bool { return mr.PeerName == c.PeerName }
 	for _, g := range t.groups {
-		if g.sub == nil || !l.understands(g.name) {
+		if g.sub == nil || !validName(g.name) {
 			continue
 		}
 		g.askReturningPeer(l)
@@ -285,7 +278,7 @@ func (g *group) isVisibleOn(l *link) bool {
 
 // sendRoutes sends the member routes on a link if they have changed, or if always is set.
 func (g *group) sendRoutes(l *link, o *outlook, always bool) {
-	if !l.understands(g.name) {
+	if !validName(g.name) {
 		return
 	}
 	last, text := g.sentRoutes[l], g.commandFor(l, o, always)

@@ -7,7 +7,6 @@ import (
 
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // This file has the commands about loans in doubt, and how a borrower answers a query.
@@ -69,9 +68,6 @@ type batch struct {
 	via         []message.BrokerID
 	keys        []loanKey
 }
-
-// answersQueries reports whether the peer knows the commands about loans in doubt.
-func (l *link) answersQueries() bool { return l.Level >= network.LoanQueryLevel }
 
 func (t *Table) sendKey(l *link, kind, group string, via []message.BrokerID, key loanKey) {
 	if len(l.batches) == 0 {

@@ -17,8 +17,8 @@ import (
 
 const (
 	recordPrefix = "share/"
-	// borrowerPrefix differs from recordPrefix, because earlier releases read every record under
-	// recordPrefix as member routes.
+	// borrowerPrefix differs from recordPrefix, because every record under recordPrefix has member
+	// routes.
 	borrowerPrefix = "share-borrower/"
 	recordVersion  = 1
 )

@@ -16,7 +16,7 @@ import (
 // hops. A non-durable subscription gets the later copy if the first cannot reach its subscribers.
 //
 // Hopwire brokers know the distances between them, and a detour among them costs no hops. So this
-// matters where a path begins on ActiveMQ or on an older release, or leads through one.
+// matters where a path begins on ActiveMQ, or leads through it.
 
 // ReceiveShortcut handles a send if it is a shortcut, and reports whether it is. A shortcut is
 // never delivered here, even if the record of the first copy is long gone.

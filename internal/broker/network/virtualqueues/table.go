@@ -17,7 +17,6 @@ import (
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
@@ -354,8 +353,7 @@ func (v *Table) sendUpdate(l *channels.Link, u virtualUpdate) {
 }
 
 func mayTell(l *channels.Link, name message.Destination) bool {
-	return l.Level >= network.RoamingLevel && l.Receives && carriesWhole(l, name) &&
-		l.Permissions.Has(access.Write, name)
+	return l.Receives && carriesWhole(l, name) && l.Permissions.Has(access.Write, name)
 }
 
 // carriesWhole reports whether a link's lists permit a queue, whose name may be a pattern.

@@ -80,9 +80,6 @@ func (o *outlook) voterHandicap(master string, s Seat) handicap {
 	m, masters, voters := o.m, o.reportOf(master), o.reportOf(s.Address)
 	if voters == nil {
 		// This member does not hear the voter, but the other member may.
-		if sendsUnheard := masters.Readiness != nil; !sendsUnheard {
-			return cannotWrite
-		}
 		return masters.linkHandicap(s.Address)
 	}
 	hasVote := s.Voter == m.id || m.liveVoter(s) != nil

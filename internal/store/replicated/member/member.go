@@ -25,6 +25,7 @@ type Member struct {
 	raft   *raft.RawNode // nil while the member has no durable id, or if it is damaged or superseded
 	reader Reader        // its State has been handed to the host, which may still be writing it
 	peers  map[string]*peer
+	tooOld map[string]string // the versions of the members that are shut out, by address
 
 	election   election
 	leadership *leadership // nil unless raft leads
@@ -62,7 +63,8 @@ type Member struct {
 // New starts a member. It returns a Corrupt error if the log and the store do not belong together.
 func New(env loop.Env, host Host, o Options) (*Member, error) {
 	o.Tuning = o.Tuning.WithDefaults()
-	m := &Member{env: env, host: host, opts: o, peers: map[string]*peer{}}
+	m := &Member{env: env, host: host, opts: o, peers: map[string]*peer{},
+		tooOld: map[string]string{}}
 	m.snapshots.sending = map[uint64]bool{}
 	m.holdVote(o.Tuning.StartWait)
 	m.started = env.Mono()

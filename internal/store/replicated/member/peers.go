@@ -42,21 +42,19 @@ type report struct {
 	Leaving bool   `json:"leaving,omitempty"` // it has been deposed
 	Seated  bool   `json:"seated,omitempty"`  // its group has a seat for the recipient
 
-	// Unheard lists the members that have been silent lately. Hopwire 0.3.0 does not send it.
+	// Unheard lists the members that have been silent lately.
 	Unheard []string `json:"unheard,omitempty"`
 	// Starting is set from the start of the member until it first stands by or becomes master.
-	// Hopwire 0.3.0 does not send this field.
 	Starting bool `json:"starting,omitempty"`
-	// SeesRoom says that it hears a majority whose disks are not full. Hopwire 0.4.0 does not send it.
+	// SeesRoom says that it hears a majority whose disks are not full.
 	SeesRoom bool `json:"seesRoom,omitempty"`
-	// TakesRelayed is that of its Options. Hopwire 0.5.0 does not send it.
+	// TakesRelayed is that of its Options.
 	TakesRelayed bool `json:"takesRelayed,omitempty"`
 
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"` // the time of a write, if its disk is slow
 	// SlowHandOver is set while it hands over because of its disk. It counts such hand-overs.
 	SlowHandOver int `json:"slowHandOver,omitempty"`
 
-	// Hopwire 0.5.0 sends none of the following fields. Later versions always send Readiness.
 	Readiness    *Readiness    `json:"readiness,omitempty"`
 	Differs      []string      `json:"differs,omitempty"`  // see Info
 	BehindMs     *int64        `json:"behindMs,omitempty"` // see Info; nil if it is unknown
@@ -64,9 +62,8 @@ type report struct {
 	Predecessors []Predecessor `json:"predecessors,omitempty"` // of its group
 	Successor    string        `json:"successor,omitempty"`    // Succession.By, if it is superseded
 
-	// Hopwire 0.6.0 sends none of the following fields.
 	workReport
-	Probes bool `json:"probes,omitempty"` // it sends and takes probes
+	Probes bool `json:"probes,omitempty"` // always set; only release 0.9.0 reads it
 	// FaultHandOver is to Member.faultHandOvers what SlowHandOver is to those for a slow disk.
 	FaultHandOver int `json:"faultHandOver,omitempty"`
 }
@@ -237,6 +234,9 @@ func (m *Member) Receive(from string, packet []byte) {
 	if len(packet) >= probeBytes && m.group().seat(from) != nil {
 		m.largePackets(from).Advance(m.work.awake)
 	}
+	if m.tooOld[from] != "" && packet[0] != reportPacket {
+		return
+	}
 	switch packet[0] {
 	case reportPacket:
 		m.receiveReport(from, packet[1:])
@@ -258,6 +258,9 @@ func (m *Member) receiveReport(from string, text []byte) {
 	case p != nil && bytes.Equal(text, p.text): // an idle member repeats its report
 		r = p.report
 	case json.Unmarshal(text, &r) != nil || r.ID > maxNumber:
+		return
+	}
+	if m.shutsOut(from, r.Version) {
 		return
 	}
 	if p == nil {
@@ -400,7 +403,7 @@ func (m *Member) send(msg *pb.Message) {
 	if appends && len(msg.GetEntries()) == 0 && m.master && !m.probing && m.settled() {
 		return
 	}
-	if address := m.addressOf(msg.GetTo()); address != "" {
+	if address := m.addressOf(msg.GetTo()); address != "" && m.tooOld[address] == "" {
 		m.host.Send(address, m.encode(msg), appends)
 	}
 }

@@ -21,9 +21,8 @@ type Readiness struct {
 	Crashes int `json:"crashes,omitempty"`
 	Pauses  int `json:"pauses,omitempty"`
 	// Deployment describes the files that were deployed to its host. It decides nothing either.
-	Deployment string `json:"deployment,omitempty"`
-	// Machine is zero for Hopwire 0.6.0, which does not send it.
-	Machine Machine `json:"machine,omitzero"`
+	Deployment string  `json:"deployment,omitempty"`
+	Machine    Machine `json:"machine,omitzero"`
 	// Digests are those of the settings on which all members should agree, by their names. Only names
 	// that both members have are compared.
 	Digests map[string]string `json:"digests,omitempty"`

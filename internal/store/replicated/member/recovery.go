@@ -97,9 +97,6 @@ func (m *Member) bestCopy(own *report) (address string, err error) {
 		case r.Group == 0 || r.Damaged || r.Successor != "" || r.foreign(m.group()):
 		case r.Leads:
 			return "", refuse("%s leads the group, so there is nothing to recover", s.Address)
-		case r.Readiness == nil:
-			return "", refuse("%s runs version %s, which cannot take part; upgrade it, or see hopwire"+
-				" help recover", s.Address, r.Version)
 		case r.Survey == nil:
 			return "", message.Errorf(message.Unavailable, "%s has just started or heard a master; try"+
 				" again when the group has had none for some seconds", s.Address)

@@ -14,9 +14,6 @@ func (m *Member) switchTo(target *Seat) (*Group, error) {
 	}
 	for _, s := range g.Seats {
 		switch p := m.live(s.Address); {
-		case p != nil && p.Readiness == nil:
-			return nil, refuse("%s runs version %s, which cannot switch sites; upgrade it first",
-				s.Address, p.Version)
 		case s.Votes || s.Voter != 0: // the latter still has its vote, after an unfinished switch
 		case p != nil && p.foreign(g):
 			return nil, refuse("%s has the store of another group; hopwire explain says how it can join",

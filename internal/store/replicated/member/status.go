@@ -67,14 +67,14 @@ type Info struct {
 	Version string        // of Hopwire; "" if it was never heard
 	// SlowWrite is how long a write to its disk takes if that is slow, and otherwise 0.
 	SlowWrite time.Duration
-	// Fault says why no connection to it can be made, or is "". The host fills it in.
+	// Fault says why no connection to it can be made, or is "". The host fills in network faults.
 	Fault string
 
 	// Behind is the time since it was last known to have all confirmed writes. That grows while it is
 	// cut off from the master, even if nothing is written.
 	Behind        time.Duration
 	IsBehindKnown bool
-	// Readiness is nil if it cannot be reached, or runs Hopwire 0.5.0 or older.
+	// Readiness is nil if it cannot be reached.
 	Readiness *Readiness
 	// Differs names the Readiness.Digests that have differed from the master's for DifferenceGrace.
 	Differs []string
@@ -197,6 +197,7 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 				info.IsSuperseded = g != nil && predecessor(g.Predecessors, r.Group) != nil
 			}
 		}
+		info.Fault = m.versionFault(s.Address)
 		info.Behind, info.IsBehindKnown = m.behind(s.Address)
 		if p := m.peers[s.Address]; p != nil {
 			info.Silent = m.env.Mono() - p.heard

@@ -77,8 +77,7 @@ type linkWork struct {
 	lastBreak  time.Duration
 }
 
-// workReport is the part of a report that says how the member's work advances. Hopwire 0.6.0 sends
-// none of it, and so counts as sound.
+// workReport is the part of a report that says how the member's work advances.
 type workReport struct {
 	Faults      []fault        `json:"faults,omitempty"`
 	LossPercent map[string]int `json:"lossPercent,omitempty"` // by member, if that link is doubted
@@ -219,15 +218,15 @@ func (m *Member) watchLinks() {
 			continue
 		}
 		isHeard := m.env.Mono()-p.heard < m.times(1)
-		if p.Probes && isHeard && m.group() != nil && m.env.Mono() >= p.link.nextProbe {
+		if isHeard && m.group() != nil && m.env.Mono() >= p.link.nextProbe {
 			p.link.nextProbe = m.env.Mono() + probePeriod
 			m.host.SendProbe(s.Address, probe)
 		}
 		// Only a large packet ends a stall. A member that restarts behind such a link may not be heard
 		// at all, because a TLS handshake has large packets too.
 		large := m.largePackets(s.Address)
-		sendsProbes := p.Probes && p.Seated && !slices.Contains(p.Unheard, m.opts.Address)
-		staysStalled := p.Probes && large.Health(w.awake).IsStuck()
+		sendsProbes := p.Seated && !slices.Contains(p.Unheard, m.opts.Address)
+		staysStalled := large.Health(w.awake).IsStuck()
 		large.Observe(w.awake, (isHeard && sendsProbes) || staysStalled)
 		if samplesLoss {
 			p.link.addSample(m.host.Packets(s.Address))

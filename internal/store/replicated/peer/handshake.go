@@ -29,10 +29,10 @@ const (
 	smallKind kind = 1 + iota
 	bulkKind
 	streamKind
-	commandKind // 0.4.0 and earlier refuse it
-	clientKind  // 0.5.0 and earlier refuse it, and the next
+	commandKind
+	clientKind
 	sealedClientKind
-	probeKind // 0.6.0 and earlier refuse it
+	probeKind
 )
 
 func (k kind) carriesClient() bool { return k == clientKind || k == sealedClientKind }
