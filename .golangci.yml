@@ -40,10 +40,14 @@ linters:
         leaves: &layer
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
-          files: ["!$test", "${config-path}/internal/domain/selector/xpath/**",
-            "${config-path}/internal/{archtest,java/properties}/**",
+          files: ["!$test", "${config-path}/internal/{archtest,java/pbe}/**",
+            "${config-path}/internal/base/{charset,clip}/**",
             "${config-path}/internal/base/{advice,memlimit,platform,plural,rungroup}/**",
             "${config-path}/internal/base/{progress,stepwise,terminal}/**"]
+        parsers:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{domain/selector/xpath,java/properties}/**"]
+          allow: [hopwire/internal/base/charset]
         machine:
           <<: *layer
           files: ["!$test", "${config-path}/internal/base/machine/**"]
@@ -55,7 +59,8 @@ linters:
         leaves-with-advice:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{netio/address,java/jasypt}/**"]
-          allow: [hopwire/internal/base/advice]
+          allow: [hopwire/internal/java/pbe,
+            hopwire/internal/base/advice]
         codec:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/**"]
@@ -68,7 +73,8 @@ linters:
         tls:
           <<: *layer
           files: ["!$test", "${config-path}/internal/netio/tlsconfig/**"]
-          allow: [hopwire/internal/base/advice, hopwire/internal/base/plural,
+          allow: [hopwire/internal/base/clip, hopwire/internal/java/pbe,
+            hopwire/internal/base/advice, hopwire/internal/base/plural,
             hopwire/internal/netio/tlsconfig]
         message:
           <<: *layer
@@ -82,7 +88,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/base/loop/*.go",
             "${config-path}/internal/domain/{network,policy,selector}/**"]
-          allow: [hopwire/internal/domain/message, hopwire/internal/domain/policy,
+          allow: [hopwire/internal/base/charset,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector/xpath]
         store:
           <<: *layer
@@ -100,7 +107,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/**",
             "!${config-path}/internal/broker/network/retained/**"]
-          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+          allow: [hopwire/internal/base/clip,
+            hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/plural, hopwire/internal/broker, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector, hopwire/internal/store$]
@@ -113,7 +121,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
             "${config-path}/internal/broker/{nameindex,recovery,trace,traffic,usage,virtual}/**"]
-          allow: [hopwire/internal/base/loop, hopwire/internal/broker/lists,
+          allow: [hopwire/internal/base/clip,
+            hopwire/internal/base/loop, hopwire/internal/broker/lists,
             hopwire/internal/broker/nameindex, hopwire/internal/broker/queue,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector]
@@ -203,7 +212,8 @@ linters:
         security:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]
-          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+          allow: [hopwire/internal/base/charset,
+            hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/rungroup, hopwire/internal/broker,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/java/jasypt, hopwire/internal/java/properties,
@@ -211,7 +221,8 @@ linters:
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/manage/**"]
-          allow: [hopwire/client, hopwire/internal/base/advice, hopwire/internal/base/loop,
+          allow: [hopwire/internal/base/charset, hopwire/internal/base/clip,
+            hopwire/client, hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/platform, hopwire/internal/base/progress,
             hopwire/internal/base/plural, hopwire/internal/base/rungroup, hopwire/internal/bridge,
             hopwire/internal/base/terminal, hopwire/internal/broker, hopwire/internal/domain/message,
@@ -221,7 +232,8 @@ linters:
         jetty:
           <<: *layer
           files: ["!$test", "${config-path}/internal/java/jetty/**"]
-          allow: [hopwire/internal/base/advice, hopwire/internal/java/properties]
+          allow: [hopwire/internal/base/charset,
+            hopwire/internal/base/advice, hopwire/internal/java/properties]
         # The HTTP server and its views see a broker only through the management model.
         web:
           <<: *layer
@@ -237,13 +249,15 @@ linters:
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,mbean,metrics}/**"]
-          allow: [hopwire/client, hopwire/internal/base/plural, hopwire/internal/bridge$,
+          allow: [hopwire/internal/base/charset,
+            hopwire/client, hopwire/internal/base/plural, hopwire/internal/bridge$,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/manage, hopwire/internal/web/mbean, hopwire/openwire/primitive]
         java-remote: # it reads input before a login, and can reach nothing of the broker
           <<: *layer
           files: ["!$test", "${config-path}/internal/java/{jmxremote,rmi,serial}/**"]
-          allow: [hopwire/internal/java/properties, hopwire/internal/java/serial,
+          allow: [hopwire/internal/base/charset,
+            hopwire/internal/java/properties, hopwire/internal/java/serial,
             hopwire/openwire/primitive]
         jmx:
           <<: *layer
@@ -256,7 +270,8 @@ linters:
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]
-          allow: [hopwire/internal/base/advice, hopwire/internal/config/,
+          allow: [hopwire/internal/base/charset,
+            hopwire/internal/base/advice, hopwire/internal/config/,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector, hopwire/internal/java/jasypt,
             hopwire/internal/java/jetty, hopwire/internal/java/properties,
@@ -283,7 +298,8 @@ linters:
         kahadb:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/kahadb/**"]
-          allow: [hopwire/internal/base/memlimit, hopwire/internal/base/plural,
+          allow: [hopwire/openwire/primitive,
+            hopwire/internal/base/memlimit, hopwire/internal/base/plural,
             hopwire/internal/broker/journal, hopwire/internal/broker/plugin/scheduler,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector, hopwire/internal/netio/wire$,
@@ -296,7 +312,8 @@ linters:
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/setup/{configcheck,topology}/**"]
-          allow: [hopwire/internal/base/advice, hopwire/internal/base/platform,
+          allow: [hopwire/internal/base/charset,
+            hopwire/internal/base/advice, hopwire/internal/base/platform,
             hopwire/internal/config/datasource, hopwire/internal/config/spring,
             hopwire/internal/config/uri, hopwire/internal/java, hopwire/internal/security/loginconfig,
             hopwire/internal/base/plural, hopwire/internal/broker/access, hopwire/internal/config$,

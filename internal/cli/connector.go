@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/target"
@@ -68,5 +69,5 @@ func (c *connectorCommand) element(in io.Reader) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return spring.Text(text)
+	return charset.Text(text), nil
 }

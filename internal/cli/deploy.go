@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
@@ -123,7 +124,7 @@ func defaultAuthor() string {
 	}
 	machine, _ := os.Hostname() // the user's name alone will do
 	author := strings.TrimSuffix(terminal.Safe(cmp.Or(name, "unknown")+"@"+machine), "@")
-	return strings.ToValidUTF8(author[:min(len(author), maxAuthorBytes)], "")
+	return clip.Bytes(author, maxAuthorBytes)
 }
 
 // rebuild is hopwire deploy --from.

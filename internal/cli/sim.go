@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
@@ -124,11 +125,7 @@ func (c *simCommand) replay(out io.Writer) (verdict error) {
 		if err != nil {
 			return command.FileError{Err: err}
 		}
-		text, err := spring.Text(data)
-		if err != nil {
-			return command.FileError{Err: fmt.Errorf("%s: %w", file, err)}
-		}
-		played := generate.Play(generate.Script{text}, o)
+		played := generate.Play(generate.Script{charset.Text(data)}, o)
 		printLines(out, played.Printed)
 		if played.Mistake != nil {
 			return command.FileError{Err: fmt.Errorf("%s: %w", file, played.Mistake)}

@@ -1,12 +1,12 @@
 package config
 
 import (
-	"bytes"
 	"fmt"
 	"net/netip"
 	"path/filepath"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/netio/address/iplist"
 )
@@ -92,11 +92,11 @@ func (b *builder) addressFile(list, path string, at Pos) (entries []addressEntry
 		b.Problem(at, "%s: cannot read %s: %v", list, path, spring.Cause(err)).
 			Fix("correct the path or the file, and let the broker's user read it")
 		return nil
-	case bytes.IndexByte(data, 0) >= 0:
+	case strings.ContainsRune(charset.Text(data), 0):
 		b.Problem(at, "%s: %s is not a text in UTF-8", list, path).Fix("save it as UTF-8")
 		return nil
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\uFEFF", "").Replace(string(data))
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\uFEFF", "").Replace(charset.Text(data))
 	pos := Pos{File: path, Col: 1}
 	for line := range strings.Lines(text) {
 		pos.Line++

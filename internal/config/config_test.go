@@ -173,8 +173,9 @@ func TestXMLMistakesAreOneLineWithPlace(t *testing.T) {
 		deep: "f.xml:1:193: elements are nested more than 64 deep; simplify the file",
 		"<?xml version='1.0' encoding='UTF-16'?><broker/>": "f.xml:1:1: the file declares " +
 			"UTF-16 but is not encoded so; declare UTF-8",
-		"<?xml version='1.0' encoding='GBK'?><broker brokerId='é'/>": "f.xml:1:37: encoding GBK is " +
-			"supported only for ASCII text; save the file as UTF-8",
+		"<?xml version='1.0' encoding='what'?><broker brokerId='é'/>": "f.xml:1:59: invalid XML: the " +
+			"text before this position is not in the file's encoding; save the file as UTF-8, and " +
+			"declare no other encoding",
 		"<broker brokerId='é' x='1'/>": "f.xml:1:22: unknown attribute x " +
 			"on <broker>; " + seeReference,
 	} {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
@@ -141,6 +142,10 @@ func (b *builder) reportJava() {
 		b.Risk(o.Pos, "the size of Java's heap is not valid").So("it is ignored").
 			Fix("write it like -Xmx2G")
 	}
+	for _, at := range slices.Compact(b.java.NotUTF8) {
+		b.Unserved(at, charset.InvalidLine).So("the values with invalid bytes do not apply").
+			Fix(charset.SaveAsUTF8)
+	}
 	b.reportUnknownVariables()
 	b.reportWrapper()
 }
@@ -158,6 +163,9 @@ func (b *builder) reportUnknownVariables() {
 }
 
 func (b *builder) dependsOnCommand(at Pos, impact Impact, what string) {
+	if slices.Contains(b.java.NotUTF8, at) {
+		return // that line has its own finding
+	}
 	b.Notice(at, NotSupported, impact, "%s depends on a command, and Hopwire runs none", what).
 		So("it does not apply").Fix("write the value into the file, or set it in Hopwire's environment")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/java/properties"
@@ -86,7 +87,12 @@ func (j *JMX) addProperties(to map[string]string, setting string) {
 	if err != nil {
 		j.Unserved = fmt.Sprintf("the file of -D%s cannot be read (%v)", setting, spring.Cause(err))
 	}
-	for name, value := range properties.Decode(string(data)) {
+	file := properties.Read(data)
+	if len(file.Invalid) > 0 { // the line may be one that protects the port
+		j.Unserved = fmt.Sprintf("%s:%d: %s (%s)", to[setting], file.Invalid[0].Line,
+			charset.InvalidLine, charset.SaveAsUTF8)
+	}
+	for name, value := range file.Values {
 		to[name] = cmp.Or(to[name], strings.TrimSpace(value))
 	}
 }

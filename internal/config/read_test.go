@@ -33,10 +33,8 @@ func TestFilesInUTF16AreRead(t *testing.T) {
 		if err != nil || c.Broker().ID != "größe𝄞" {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := Parse("f.xml", data[:len(data)-1], Options{}); err == nil ||
-			err.Error() != "f.xml:1:1: the file is UTF-16 with an incomplete character; save the file as "+
-				"UTF-8" {
-			t.Errorf("%s, without its last byte: %v", name, err)
+		if _, err := Parse("f.xml", data[:len(data)-1], Options{}); err == nil {
+			t.Errorf("%s is read without its last byte", name)
 		}
 	}
 	half := append(wide(binary.BigEndian, "\ufeff<a>"), 0xd8, 0x34, 0x00, 0x20)

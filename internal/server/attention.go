@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/base/clip"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
@@ -241,11 +242,11 @@ func (mg *management) sharedAttention(ctx context.Context) (*operate.Attention, 
 			a.Cut(operate.MaxSharedFindings)
 			for i := range a.Findings {
 				f := &a.Findings[i]
-				f.Text = firstBytes(f.Text, maxSharedText)
-				f.Summary = firstBytes(f.Summary, maxSharedText)
-				f.Why = firstBytes(f.Why, maxSharedText)
-				f.Subscription = firstBytes(f.Subscription, maxSharedText)
-				f.Fix = firstBytes(f.Fix, maxSharedText)
+				f.Text = clip.Bytes(f.Text, maxSharedText)
+				f.Summary = clip.Bytes(f.Summary, maxSharedText)
+				f.Why = clip.Bytes(f.Why, maxSharedText)
+				f.Subscription = clip.Bytes(f.Subscription, maxSharedText)
+				f.Fix = clip.Bytes(f.Fix, maxSharedText)
 			}
 		}
 		return a, err

@@ -247,7 +247,7 @@ func (f *jmxFiles) read() (*jmxremote.Users, error) {
 		if levels, err = config.ReadRegularFile(f.access); err != nil {
 			return nil, fmt.Errorf("cannot read the access file: %w; name it with --jmx-access-file", err)
 		}
-		levels = append(levels, '\n') // for Parse, an empty file is not nil
+		levels = append([]byte{}, levels...) // for Parse, an empty file is not nil
 	}
 	users, err := jmxremote.Parse(passwords, levels)
 	if err != nil {

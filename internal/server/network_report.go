@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
@@ -224,9 +225,7 @@ func shorten(x *manage.Explanation) {
 	}
 }
 
-func cutSelector(text string) string { return firstBytes(text, maxSharedSelector) }
-
-func firstBytes(text string, n int) string { return text[:min(len(text), n)] }
+func cutSelector(text string) string { return clip.Bytes(text, maxSharedSelector) }
 
 // consumersOfOthers returns the consumers on the brokers that answer no surveys, by broker. It runs
 // on the loop.

@@ -180,12 +180,14 @@ func TestAPostIsReadAsAServletReadsIt(t *testing.T) {
 		{"", form, "a=1&b=2", " [{a 1} {b 2}]"},
 		{"&q=%C3%A9", form + "; charset=ISO-8859-1", "body=h%E9&n=%E9", "hé [{n é} {q é}]"},
 		{"", form, "body=h%C3%A9+x", "hé x []"},
-		{"", "text/plain", "h\xe9", "hé []"},
+		{"", "text/plain", "\ufeffhé", "\ufeffhé []"},
+		{"", "text/plain", "\xff\xfeh\x00\xe9\x00", "hé []"},
 		{"", "text/plain; charset=iso-8859-1", "\xc3\xa9", "Ã© []"},
 		{"", "text/xml; charset=windows-1252", "\x80\x9f\xe9", "€Ÿé []"},
 		{"", "text/xml; charset=UTF-16", "\xff\xfeh\x00\xe9\x00", "hé []"},
 		{"", "text/xml; charset=UTF-16", "\x00h\x00\xe9", "hé []"},
-		{"", "text/plain; charset=koi8-r", "plain", "plain []"},
+		{"", "text/plain; charset=koi8-r", "\xc1", "а []"},
+		{"", "text/plain; charset=unknown", "plain", "plain []"},
 	} {
 		s.do(http.MethodPost, path+c.query, c.body, "Content-Type", c.contentType).expect(t, 200, "")
 		m := p.receive(queue)
@@ -195,10 +197,11 @@ func TestAPostIsReadAsAServletReadsIt(t *testing.T) {
 			t.Errorf("%q as %s gives %q, want %q", c.body, c.contentType, got, c.want)
 		}
 	}
-	s.do(http.MethodPost, path, "\xc1", "Content-Type", "text/plain; charset=koi8-r").
+	s.do(http.MethodPost, path, "\xc1", "Content-Type", "text/plain; charset=unknown").
 		expect(t, 415, "UTF-8")
+	s.do(http.MethodPost, path, "h\xe9", "Content-Type", "text/plain").expect(t, 415, "UTF-8")
 	s.do(http.MethodPost, path, "abc", "Content-Type", "text/plain; charset=utf-16").
-		expect(t, 400, "half a character")
+		expect(t, 415, "not valid")
 	s.post(path, "body=%zz").expect(t, 400, "cannot be read")
 	s.post(path, strings.Repeat("a=1&", 1001)).expect(t, 400, "at most 1000")
 	for _, text := range []string{"hello", "SGVsbG8=", "SGk9PQ==", `<a b="c"/>`, `{"a":"b=c"}`} {

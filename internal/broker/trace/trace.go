@@ -20,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/domain/message"
 )
 
@@ -142,21 +143,21 @@ func (r *Recorder) Record(m *message.Message, s Step) {
 func (r *Recorder) complete(m *message.Message, s *Step) {
 	s.TimeMs = r.wall()
 	s.Hops = len(m.BrokerPath)
-	s.MessageID = clip(m.ID.String())
-	s.CorrelationID = clip(m.CorrelationID)
-	s.Party = clip(s.Party)
-	s.Detail = clip(s.Detail)
+	s.MessageID = shorten(m.ID.String())
+	s.CorrelationID = shorten(m.CorrelationID)
+	s.Party = shorten(s.Party)
+	s.Detail = shorten(s.Detail)
 	if len(s.Dest.Name) > MaxTextBytes {
 		// A part of a name could stand for a destination that other users may read.
 		s.Dest.Name = ">"
 	}
 }
 
-func clip(text string) string {
+func shorten(text string) string {
 	if len(text) <= MaxTextBytes {
 		return text
 	}
-	return strings.ToValidUTF8(strings.Clone(text[:MaxTextBytes]), "")
+	return strings.Clone(clip.Bytes(text, MaxTextBytes))
 }
 
 // Find returns the latest MaxFound steps of the messages that have the JMSMessageID or the
@@ -166,7 +167,7 @@ func (r *Recorder) Find(messageID, correlationID string) (found []Step, more boo
 	if r == nil {
 		return nil, false
 	}
-	messageID, correlationID = clip(messageID), clip(correlationID)
+	messageID, correlationID = shorten(messageID), shorten(correlationID)
 	refusals := map[Step]int{} // their indexes in found
 	for i := len(r.steps) - 1; i >= 0 && !more; i-- {
 		s := &r.steps[(r.oldest+i)%len(r.steps)]

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/config"
 	"hopwire/internal/config/spring"
@@ -112,11 +113,12 @@ func Open(dir string) (*Cluster, error) {
 // Parse is Open with a given content of RecordFile.
 func Parse(dir string, data []byte) (*Cluster, error) {
 	path := filepath.Join(dir, RecordFile)
-	text, err := spring.Text(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	file := properties.Read(data)
+	if len(file.Invalid) > 0 {
+		return nil, inputErrorf("%s:%d: %s; %s", path, file.Invalid[0].Line, charset.InvalidLine,
+			charset.SaveAsUTF8)
 	}
-	values := properties.Decode(text)
+	values := file.Values
 	c := &Cluster{Dir: dir, Kind: Kind(strings.TrimSpace(values["kind"])),
 		name: brokerName(values["name"])}
 	if c.Kind != Replicated && c.Kind != Mesh {

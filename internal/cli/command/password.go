@@ -3,7 +3,9 @@ package command
 import (
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/spring"
 )
 
@@ -13,10 +15,10 @@ func ReadPassword(path string) (string, error) {
 	if err != nil {
 		return "", FileError{Err: fmt.Errorf("--password-file: %w", err)}
 	}
-	text, err := spring.Text(data)
-	if err != nil {
-		return "", FileError{Err: fmt.Errorf("--password-file: %w", err)}
+	line, _, _ := strings.Cut(charset.Text(data), "\n")
+	if !utf8.ValidString(line) {
+		return "", FileError{Err: fmt.Errorf("--password-file: %s:1: %s; %s", path, charset.InvalidLine,
+			charset.SaveAsUTF8)}
 	}
-	line, _, _ := strings.Cut(text, "\n")
 	return strings.TrimSuffix(line, "\r"), nil
 }

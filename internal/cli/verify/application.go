@@ -182,7 +182,7 @@ func (a *application) probe(ctx context.Context, conn *client.Conn, s *source) e
 	producer, err := session.Producer(ctx, s.sendTo)
 	for err == nil && s.probeFrom(broker) == nil {
 		err = producer.Send(ctx, newMessage(probeMark+broker, min(a.delay, time.Millisecond)))
-		sleep(ctx, pollInterval)
+		_ = rungroup.Sleep(ctx, pollInterval) // what follows notices a cancellation
 	}
 	if err == nil && a.outbox != nil {
 		err = a.outbox.probeWindow(ctx, producer, broker)

@@ -109,7 +109,7 @@ func (b *brokers) visit(ctx context.Context, url, clientID string) (*client.Conn
 		// ActiveMQ closes a connection without an answer if it refuses the login before it has
 		// finished setting the connection up. The next attempt then gets the reason.
 		unanswered := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
-		if !unanswered || attempt == maxUnanswered || !sleep(ctx, pollInterval) {
+		if !unanswered || attempt == maxUnanswered || rungroup.Sleep(ctx, pollInterval) != nil {
 			return conn, err
 		}
 	}
@@ -173,7 +173,7 @@ func (b *brokers) connectAll(ctx context.Context) map[string]*client.Conn {
 			if !isNew {
 				disconnect(conn)
 			}
-			sleep(ctx, pollInterval) // the other addresses may lead to the other brokers
+			_ = rungroup.Sleep(ctx, pollInterval) // the other addresses may lead to the other brokers
 			mu.Lock()
 			hasAll := len(conns) == len(b.names())
 			mu.Unlock()
@@ -191,7 +191,10 @@ func (b *brokers) visitInTurn(ctx context.Context, clientID string, names []stri
 	f func(*client.Conn)) (missed []string) {
 	missed = slices.Clone(names)
 	addresses := slices.Clone(b.addresses)
-	for round := 0; round < balancerRounds && len(missed) > 0 && sleep(ctx, pollInterval); round++ {
+	for round := 0; round < balancerRounds && len(missed) > 0; round++ {
+		if rungroup.Sleep(ctx, pollInterval) != nil {
+			break
+		}
 		addresses = slices.DeleteFunc(addresses, func(url string) (isDown bool) {
 			if len(missed) == 0 {
 				return false
@@ -228,7 +231,7 @@ func (b *brokers) watch() {
 		onRetry := client.WithRetryHandler(func(error) { wasAway.Store(true) })
 		b.watchers.Go("watch", func(ctx context.Context) error {
 			clientID := fmt.Sprint(b.prefix, ".monitor-", i+1)
-			for again := true; again; again = sleep(ctx, time.Second) {
+			for again := true; again; again = rungroup.Sleep(ctx, time.Second) == nil {
 				conn, err := b.o.Dial(ctx, b.url(url), clientID, onState, onRetry)
 				if err != nil {
 					continue // the applications report a refusal
@@ -263,7 +266,7 @@ func (b *brokers) awaitName(ctx context.Context, conn *client.Conn) string {
 	ctx, cancel := context.WithTimeout(ctx, b.o.ProbeWait)
 	defer cancel()
 	for {
-		if name := b.nameOf(conn); name != "" || !sleep(ctx, pollInterval) {
+		if name := b.nameOf(conn); name != "" || rungroup.Sleep(ctx, pollInterval) != nil {
 			return name
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/verify/ledger"
 )
 
@@ -110,7 +111,7 @@ func (c *cleanup) search(ctx context.Context, conn *client.Conn, a *application,
 			if number := numberOf(m); number != unknownNumber {
 				s.recorder.Recover(number, ledger.Delivery{ID: m.ID, Broker: conn.BrokerName()})
 			}
-		case !a.missesMessages(), time.Since(last) > searchTime, !sleep(ctx, pollInterval):
+		case !a.missesMessages(), time.Since(last) > searchTime, rungroup.Sleep(ctx, pollInterval) != nil:
 			return consumer.Close()
 		}
 	}
@@ -136,7 +137,7 @@ func (c *cleanup) remove(ctx context.Context, a *application, d *client.Destinat
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	failures := map[string]error{}
-	for clean := 0; clean < 2 && sleep(ctx, pollInterval); {
+	for clean := 0; clean < 2 && rungroup.Sleep(ctx, pollInterval) == nil; {
 		clean++
 		for broker, conn := range c.conns {
 			err := conn.RemoveDestination(ctx, d)

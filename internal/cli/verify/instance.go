@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/cli/verify/ledger"
 )
@@ -63,7 +64,7 @@ func (a *application) deploy(ctx context.Context, ro role, opened chan<- error) 
 		}
 	}
 	var lastError time.Time
-	for again := true; again; again = sleep(ctx, rand.N(maxDowntime)) {
+	for again := true; again; again = rungroup.Sleep(ctx, rand.N(maxDowntime)) == nil {
 		err := a.runInstance(ctx, ro, func() { report(nil) })
 		if err == nil || ctx.Err() != nil {
 			continue
@@ -144,7 +145,8 @@ func (r *Run) awaitRedeployment(ctx context.Context) bool {
 	}
 	select {
 	case <-r.started:
-		return sleep(ctx, r.o.Redeploy/2+rand.N(r.o.Redeploy)) && !isClosed(r.draining)
+		life := r.o.Redeploy/2 + rand.N(r.o.Redeploy)
+		return rungroup.Sleep(ctx, life) == nil && !isClosed(r.draining)
 	case <-ctx.Done():
 		return false
 	}

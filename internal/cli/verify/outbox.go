@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"hopwire/client"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/verify/ledger"
 )
 
@@ -151,7 +152,7 @@ func (o *outbox) probeWindow(ctx context.Context, p *client.Producer, broker str
 		}
 	}
 	for o.source.probeFrom(original) == nil || o.source.probeFrom(end) == nil {
-		if !sleep(ctx, pollInterval) {
+		if rungroup.Sleep(ctx, pollInterval) != nil {
 			return ctx.Err()
 		}
 	}

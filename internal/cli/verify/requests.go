@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/verify/ledger"
 )
 
@@ -93,7 +94,7 @@ func (r *requester) work(ctx, life context.Context) error {
 	leaving, cancel := context.WithTimeout(ctx, leaveTime)
 	defer cancel()
 	for r.replies.awaited(r) && ctx.Err() == nil {
-		if sleep(leaving, pollInterval) || !r.turn(ctx) || !r.replies.awaited(r) {
+		if rungroup.Sleep(leaving, pollInterval) == nil || !r.turn(ctx) || !r.replies.awaited(r) {
 			continue
 		}
 		if err := r.ask(ctx); err != nil {

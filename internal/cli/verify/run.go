@@ -145,7 +145,7 @@ func (r *Run) drain(ctx context.Context) {
 	var arrivedBefore, anomaliesBefore int
 	lastArrival := time.Now()
 	lastBusy := lastArrival
-	for sleep(ctx, pollInterval) {
+	for rungroup.Sleep(ctx, pollInterval) == nil {
 		var arrived, anomalies int
 		busy := r.unanswered.Load() > 0
 		for _, a := range r.running() {
@@ -182,15 +182,6 @@ func each[T any](list []T, f func(T)) {
 }
 
 // sleep waits for some time, and returns false if ctx has ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
-
 func isClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/java/properties"
@@ -24,9 +25,14 @@ type configuration struct {
 func (r *reader) readConfigure(server object) {
 	conf := r.doc.JVMProperty("activemq.conf")
 	path := filepath.Join(cmp.Or(server.get("jettyConfDirectory"), conf), "jetty-spring.properties")
+	settings := properties.Read(r.read(path, server.pos))
+	for _, e := range settings.Invalid {
+		r.log.Caution(finding.Pos{File: path, Line: e.Line, Col: 1}, charset.InvalidLine).
+			So("its property is missing").Fix(charset.SaveAsUTF8)
+	}
 	c := &configuration{reader: r,
 		ssl:        object{pos: server.pos, get: func(...string) string { return "" }},
-		properties: properties.Decode(strings.TrimPrefix(string(r.read(path, server.pos)), "\uFEFF"))}
+		properties: settings.Values}
 	enabled := func(name, otherwise string) bool {
 		return strings.EqualFold(cmp.Or(c.property(name), server.get(name), otherwise), "true")
 	}

@@ -46,7 +46,8 @@ type Document struct {
 	imported  map[string]bool
 	unread    []string // imports that failed
 	asked     map[string]bool
-	repeated  map[string]string // the file in which a property has several lines
+	repeated  map[string]string      // the file in which a property has several lines
+	invalid   map[string]finding.Pos // the line of each property that cannot be decoded
 	jasypt    encryptor
 	console   bool // see Console
 
@@ -60,7 +61,8 @@ func Open(root *Node, env Environment, log *finding.Log) *Document {
 	d := &Document{env: env, log: log, root: root, own: make(map[*Node]bool),
 		named: make(map[string]*Node), used: make(map[*Node]bool), files: make(map[string][]byte),
 		imported: map[string]bool{filepath.Clean(root.Pos.File): true}, asked: make(map[string]bool),
-		beanProperties: make(map[*Node]map[string]string), repeated: make(map[string]string)}
+		beanProperties: make(map[*Node]map[string]string), repeated: make(map[string]string),
+		invalid: make(map[string]finding.Pos)}
 	for _, n := range root.Children {
 		d.own[n] = true
 	}

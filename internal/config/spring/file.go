@@ -1,18 +1,13 @@
 package spring
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"hopwire/internal/netio/address"
 )
@@ -72,80 +67,6 @@ func readUpTo(path string, maxBytes int) ([]byte, error) {
 		err = unfit(path, largerThan(maxBytes))
 	}
 	return data, err
-}
-
-var errIncompleteUTF16 = errors.New("is UTF-16 with an incomplete character")
-
-// fromUTF16 converts a file that is UTF-16: one that begins with a byte order mark, or with <? in
-// two bytes each. Others stay what they are.
-func fromUTF16(data []byte) (out []byte, converted bool, err error) {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("<\x00?\x00")):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte("\xfe\xff")), bytes.HasPrefix(data, []byte("\x00<\x00?")):
-		order = binary.BigEndian
-	default:
-		return data, false, nil
-	}
-	if len(data)%2 != 0 {
-		return nil, true, errIncompleteUTF16
-	}
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	if units[0] == 0xfeff {
-		units = units[1:]
-	}
-	out = make([]byte, 0, len(data))
-	for i := 0; i < len(units); i++ {
-		r := rune(units[i])
-		if utf16.IsSurrogate(r) {
-			if i++; i == len(units) {
-				return nil, true, errIncompleteUTF16
-			}
-			if r = utf16.DecodeRune(r, rune(units[i])); r == utf8.RuneError {
-				return nil, true, errIncompleteUTF16
-			}
-		}
-		out = utf8.AppendRune(out, r)
-	}
-	return out, true, nil
-}
-
-// fromLatin1 converts ISO 8859-1, whose bytes are the first 256 characters.
-func fromLatin1(data []byte) []byte {
-	out := make([]byte, 0, len(data))
-	for _, b := range data {
-		out = utf8.AppendRune(out, rune(b))
-	}
-	return out
-}
-
-// windows1252 has the characters of the bytes 0x80 to 0x9f. The others are those of ISO 8859-1.
-const windows1252 = "€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ"
-
-// Text decodes a file for which Java prescribes no encoding, as an editor has saved it: UTF-8 or
-// UTF-16 by its byte order mark, and otherwise UTF-8 or else Windows-1252.
-func Text(data []byte) (string, error) {
-	data, _, err := fromUTF16(data)
-	if err != nil {
-		return "", fmt.Errorf("the file %w", err)
-	}
-	if utf8.Valid(data) {
-		return strings.TrimPrefix(string(data), "\ufeff"), nil
-	}
-	return strings.Map(func(r rune) rune {
-		if r >= 0x80 && r <= 0x9f {
-			return []rune(windows1252)[r-0x80]
-		}
-		return r
-	}, string(fromLatin1(data))), nil
-}
-
-func isASCII(data []byte) bool {
-	return !slices.ContainsFunc(data, func(b byte) bool { return b >= utf8.RuneSelf })
 }
 
 // FilePath returns the path that a file: URL names, and whether location is such a URL.

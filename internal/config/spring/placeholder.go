@@ -263,6 +263,10 @@ func (p *pass) placeholder(inner string, depth int, hideName bool) (string, erro
 	switch {
 	case err != nil:
 		return "", err
+	case value == invalidValue:
+		at := p.doc.invalid[name]
+		return "", mistake(p.at, fmt.Sprintf("a placeholder uses %s:%d, which cannot be decoded", at.File,
+			at.Line), "save that file as UTF-8")
 	case found:
 		return p.expand(value, depth+1)
 	case hasFallback:

@@ -1,7 +1,7 @@
 package spring
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/finding"
 	"hopwire/internal/java/properties"
 	"hopwire/internal/netio/address"
@@ -38,7 +39,7 @@ func (r *resolver) properties(n *Node, required bool, depth int) map[string]stri
 		case "localOverride":
 			localOverride = g.is("true")
 		case "fileEncoding":
-			s.encoding = strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(g.Value), "-", ""))
+			s.encoding = strings.TrimSpace(g.Value)
 		}
 	}
 	local, files := make(map[string]string), make(map[string]string)
@@ -155,44 +156,49 @@ func (s source) failed(path string, err error) {
 // decode reads a property file as Java does: as XML if its name says so, and otherwise as
 // ISO 8859-1, unless the bean has a fileEncoding.
 func (s source) decode(path string, data []byte, to map[string]string) error {
-	text, wide, err := fromUTF16(data)
-	switch {
-	case err != nil:
-		return fmt.Errorf("it %w", err)
-	case s.firstRelease:
-		maps.Copy(to, properties.Decode(string(text)))
+	if s.firstRelease {
+		maps.Copy(to, properties.Decode(asFirstRelease(data)))
 		return nil
 	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
-	if strings.HasSuffix(path, ".xml") && bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
+	text := charset.File(data, cmp.Or(s.encoding, charset.Latin1))
+	if strings.HasSuffix(path, ".xml") && strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return decodeXML(path, data, to)
 	}
-	if properties.IsWindows1252(string(text)) {
-		s.log.Risk(s.bean.Pos, "%s: %s", path, properties.Windows1252Text).
-			So("values with them are garbled").
-			Fix("save it as UTF-8, and set the bean's fileEncoding to UTF-8")
-	}
-	found, repeated := properties.DecodeWithRepeats(string(text))
-	for _, name := range repeated {
+	file := properties.Parse(text)
+	for _, name := range file.Repeated {
 		s.doc.repeated[name] = path
 	}
-	if !wide && s.encoding != "UTF8" && !isASCII(text) {
-		latin := properties.Decode(string(fromLatin1(text)))
-		switch {
-		case maps.Equal(latin, found) && s.encoding == "", s.encoding == "ISO88591":
-		case s.encoding != "":
-			s.log.Notice(s.bean.Pos, finding.Warning, finding.Differs, "the fileEncoding of %s is not "+
-				"supported", path).So("the file is read as ISO-8859-1").
-				Fix("save it as UTF-8, and set fileEncoding to UTF-8")
-		case utf8.Valid(text):
-			s.log.Risk(s.bean.Pos, "property file %s looks like UTF-8 but is read as ISO-8859-1, as in "+
-				"ActiveMQ", path).So("characters outside ASCII are garbled").
-				Fix("set the bean's fileEncoding to UTF-8")
-		}
-		found = latin
+	for _, e := range file.Invalid {
+		at := finding.Pos{File: path, Line: e.Line, Col: 1}
+		s.log.Caution(at, "the line is not valid %s", cmp.Or(s.encoding, "UTF-16")).
+			So("its property cannot be used").Fix("%s, and set fileEncoding to UTF-8", charset.SaveAsUTF8)
+		to[e.Key] = invalidValue
+		s.doc.invalid[e.Key] = at
 	}
-	maps.Copy(to, found)
+	maps.Copy(to, file.Values)
+	if s.encoding == "" && isGarbledUTF8(data, file.Values) {
+		s.log.Risk(s.bean.Pos, "property file %s looks like UTF-8 but is read as ISO-8859-1, as in "+
+			"ActiveMQ", path).So("characters outside ASCII are garbled").
+			Fix("set the bean's fileEncoding to UTF-8")
+	}
 	return nil
+}
+
+// invalidValue stands for a value that cannot be decoded. Without it, a placeholder would take its
+// default or the value of another file, and the broker might open another store.
+const invalidValue = "\xff"
+
+// isGarbledUTF8 reports whether a file is valid UTF-8, in which it has other values.
+func isGarbledUTF8(data []byte, values map[string]string) bool {
+	return utf8.Valid(data) && !maps.Equal(values, properties.Read(data).Values)
+}
+
+// asFirstRelease decodes a property file as the first release did, to find the store that it made.
+func asFirstRelease(data []byte) string {
+	if utf8.Valid(data) {
+		return string(data)
+	}
+	return charset.File(data, charset.Latin1)
 }
 
 func decodeXML(path string, data []byte, to map[string]string) error {

@@ -92,7 +92,9 @@ func TestPropertyFilesAreReadAsJavaReadsThem(t *testing.T) {
 	}{
 		{"p", "\ufeffv=1", "", "1", false},
 		{"p", "v=\xf6", "", "ö", false},
-		{"p", "v=5\x80", "", "5\u0080", true},
+		{"p", "v=5\x80", "", "5\u0080", false},
+		{"p", "v=5\x80", `p:fileEncoding="Cp1252"`, "5€", false},
+		{"p", "\ufeffv=ö", "", "Ã¶", true},
 		{"p", "# 5\x80\nv=\xf6", "", "ö", false},
 		{"p", "# ö\nv=\\u00f6", "", "ö", false},
 		{"p", "v=ö", "", "Ã¶", true},
@@ -233,17 +235,16 @@ func FuzzEvaluate(f *testing.F) {
 	})
 }
 
-func TestTextIsReadAsAnEditorHasSavedIt(t *testing.T) {
-	for _, data := range []string{"ä€", "\ufeffä€", "\xe4\x80", "\xff\xfe\xe4\x00\xac\x20",
-		"\xfe\xff\x00\xe4\x20\xac"} {
-		if got, err := Text([]byte(data)); got != "ä€" || err != nil {
-			t.Errorf("%q is %q, %v", data, got, err)
-		}
+func TestAPropertyThatCannotBeDecodedFailsAloneAndTakesNoDefault(t *testing.T) {
+	d, log := open(t, `<bean `+plainConfigurer+` p:location="p" p:fileEncoding="UTF-8"/>`,
+		map[string]string{"/conf/p": "# \xe4\ngood=ä\nbad=\xe4\n"})
+	if got := resolved(d, log, "${good}"); got != "ä" || len(log.Problems) > 0 {
+		t.Errorf("the valid property is %q, with the problems %v", got, log.Problems)
 	}
-	if got, _ := Text([]byte("\x9f\xa0")); got != "Ÿ\u00a0" {
-		t.Errorf("the end of the table gives %q", got)
+	if len(log.Notices) != 1 || log.Notices[0].Pos.Line != 3 {
+		t.Errorf("the notices are %v, want one about line 3", log.Notices)
 	}
-	if _, err := Text([]byte("\xff\xfea")); err == nil {
-		t.Error("half a character was accepted")
+	if got := resolved(d, log, "${bad:default}"); !strings.Contains(got, "/conf/p:3") {
+		t.Errorf("the invalid property gives %q", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
 )
@@ -90,8 +91,6 @@ type reader struct {
 	last   place               // the last result of pos
 	root   *Node
 	count  int
-	// foreign is a declared encoding that is not converted. Only comments may use more than ASCII.
-	foreign string
 }
 
 // ReadXML parses data into a tree. No entities but the five of XML exist, and a document type with
@@ -102,11 +101,12 @@ func ReadXML(file string, data []byte) (*Node, error) {
 			"the file is "+largerThan(MaxFileBytes),
 			"check that this is the right file")
 	}
-	data, wide, err := fromUTF16(data)
-	if err != nil {
-		return nil, mistake(finding.Pos{File: file, Line: 1, Col: 1}, "the file "+err.Error(), saveAsUTF8)
+	encoding := charset.OfXML(data)
+	data = []byte(charset.File(data, encoding))
+	if strings.HasPrefix(encoding, "UTF-16") && !bytes.HasPrefix(data, []byte("<?")) {
+		return nil, mistake(finding.Pos{File: file, Line: 1, Col: 1},
+			"the file declares UTF-16 but is not encoded so", "declare UTF-8")
 	}
-	data, latin := fromDeclaredLatin1(bytes.TrimPrefix(data, []byte("\ufeff")))
 	r := &reader{file: file, data: data, starts: []int{0}, last: place{line: -1}}
 	for i, b := range data {
 		if b == '\n' {
@@ -114,13 +114,7 @@ func ReadXML(file string, data []byte) (*Node, error) {
 		}
 	}
 	r.dec = xml.NewDecoder(bytes.NewReader(data))
-	r.dec.CharsetReader = func(charset string, input io.Reader) (io.Reader, error) {
-		if !wide && !latin && !strings.EqualFold(charset, "UTF8") &&
-			!strings.EqualFold(charset, "US-ASCII") {
-			r.foreign = charset
-		}
-		return input, nil
-	}
+	r.dec.CharsetReader = func(_ string, decoded io.Reader) (io.Reader, error) { return decoded, nil }
 	for {
 		start := int(r.dec.InputOffset())
 		t, err := r.dec.RawToken()
@@ -137,30 +131,12 @@ func ReadXML(file string, data []byte) (*Node, error) {
 }
 
 const (
-	saveAsUTF8      = "save the file as UTF-8"
 	simplifyFile    = "simplify the file"
 	correctOrEscape = `correct it; in a value, write < as &lt; and " as &quot;`
 )
 
 func mistake(at finding.Pos, text, fix string) error {
 	return finding.Problem{Pos: at, Text: text, Fix: fix}
-}
-
-// fromDeclaredLatin1 converts a file that declares ISO 8859-1. It also converts Windows-1252 if the
-// file has none of the bytes in which the two differ.
-func fromDeclaredLatin1(data []byte) (out []byte, converted bool) {
-	declaration, _, found := bytes.Cut(data, []byte("?>"))
-	if !found || !bytes.HasPrefix(declaration, []byte("<?xml")) {
-		return data, false
-	}
-	declaration = bytes.ToUpper(declaration)
-	declares := func(name string) bool { return bytes.Contains(declaration, []byte(name)) }
-	differs := func(b byte) bool { return b >= 0x80 && b < 0xa0 }
-	if declares(`ISO-8859-1"`) || declares("ISO-8859-1'") || declares("1252") &&
-		!slices.ContainsFunc(data, differs) {
-		return fromLatin1(data), true
-	}
-	return data, false
 }
 
 // place is a byte offset in a line, with the number of characters before it.
@@ -199,7 +175,8 @@ func (r *reader) syntax(err error) error {
 		text = "the text before this position contains a control character"
 		fix = "remove it"
 	case text == "invalid UTF-8":
-		fix = saveAsUTF8
+		text = "the text before this position is not in the file's encoding"
+		fix = charset.SaveAsUTF8 + ", and declare no other encoding"
 	}
 	text = strings.NewReplacer("\n", " ", "\r", " ").Replace(text)
 	return mistake(r.pos(int(r.dec.InputOffset())), "invalid XML: "+text, fix)
@@ -207,13 +184,6 @@ func (r *reader) syntax(err error) error {
 
 // token processes one token, which spans the given offsets.
 func (r *reader) token(t xml.Token, start, end int) error {
-	if strings.HasPrefix(strings.ToUpper(r.foreign), "UTF-16") {
-		return mistake(r.pos(start), "the file declares UTF-16 but is not encoded so", "declare UTF-8")
-	}
-	if _, comment := t.(xml.Comment); !comment && r.foreign != "" && !isASCII(r.data[start:end]) {
-		return mistake(r.pos(start), "encoding "+r.foreign+" is supported only for ASCII text",
-			saveAsUTF8)
-	}
 	switch t := t.(type) {
 	case xml.StartElement:
 		return r.open(t, start, end)

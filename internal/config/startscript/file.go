@@ -1,7 +1,6 @@
 package startscript
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -11,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/finding"
 )
 
@@ -39,6 +38,8 @@ type Java struct {
 	Exported map[string]string
 	// Unknown has the line of each directory and exported variable that depends on a command.
 	Unknown map[string]finding.Pos
+	// NotUTF8 has the lines whose value is unknown because it is not valid UTF-8.
+	NotUTF8 []finding.Pos
 }
 
 // Read reads the environment, and the first env file of the installation that sets anything for
@@ -83,7 +84,7 @@ func exists(path string) bool {
 // result returns what the variables hold after the file has been read.
 func (s *shell) result(in Installation) *Java {
 	j := &Java{Directories: map[string]string{}, Exported: map[string]string{},
-		Unknown: map[string]finding.Pos{}}
+		Unknown: map[string]finding.Pos{}, NotUTF8: s.notUTF8}
 	j.Options = optionsOf(s.forJava, func(_, word string) Option {
 		known, at, unknown := s.cutUnknown(word)
 		if !unknown {
@@ -137,14 +138,10 @@ func readText(path string) (string, error) {
 		return "", err
 	case len(data) > maxFileBytes:
 		return "", fmt.Errorf("larger than %d bytes", maxFileBytes)
-	case bytes.IndexByte(data, 0) >= 0:
-		return "", errors.New("not a text in UTF-8 or ISO 8859-1")
-	case !utf8.Valid(data):
-		latin1 := make([]rune, len(data))
-		for i, b := range data {
-			latin1[i] = rune(b)
-		}
-		return string(latin1), nil
 	}
-	return strings.TrimPrefix(string(data), "\uFEFF"), nil
+	text := charset.Text(data)
+	if strings.ContainsRune(text, 0) {
+		return "", errors.New("not a text in UTF-8")
+	}
+	return text, nil
 }

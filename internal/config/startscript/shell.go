@@ -35,6 +35,7 @@ type shell struct {
 	exportAll bool                   // set -a
 	origins   map[string]finding.Pos // the first assignment that had a word
 	unknowns  []finding.Pos
+	notUTF8   []finding.Pos // see Java.NotUTF8
 	functions map[string]*syntax.Stmt
 
 	at       finding.Pos // the current statement
@@ -70,6 +71,7 @@ func (s *shell) include(path string) {
 		unread(finding.Pos{File: path}, err.Error())
 		return
 	}
+	text = strings.ToValidUTF8(text, invalidMark) // the parser refuses them even in a comment
 	file, err := syntax.NewParser().Parse(strings.NewReader(text), path)
 	if err != nil { // its text is not shown, because it may quote a secret
 		e, _ := errors.AsType[syntax.ParseError](err)
@@ -253,8 +255,15 @@ func (s *shell) expand(word *syntax.Word) string {
 	if err != nil {
 		return s.unknown()
 	}
+	if strings.Contains(value, invalidMark) {
+		s.notUTF8 = append(s.notUTF8, s.at)
+		return strings.ReplaceAll(value, invalidMark, s.unknown())
+	}
 	return value
 }
+
+// invalidMark stands for bytes that are not UTF-8. Unicode reserves it for such use in a program.
+const invalidMark = "\ufdd0"
 
 // unknown returns a text that stands for what the current statement gets from a command.
 func (s *shell) unknown() string {

@@ -71,6 +71,8 @@ func TestAnEnvFileIsFollowedAsTheShellWouldWithoutRunningACommand(t *testing.T) 
 		"guarded defaults": {script: guarded, want: usual},
 		"saved on Windows": {script: "\uFEFF" + strings.ReplaceAll(guarded, "\n", "\r\n"), want: usual},
 		"ISO 8859-1":       {script: guarded + "# gr\xf6\xdfer", want: usual},
+		"a value that is not UTF-8": {script: "ACTIVEMQ_OPTS=\"-Da=\xf6 -Db=ö\"",
+			want: "-Da=@1? -Db=ö@1"},
 		"the environment has options": {script: guarded, want: "-Djmx@8 -Da=1@0",
 			env: map[string]string{"ACTIVEMQ_OPTS": "-Da=1"}},
 		"memory alone": {script: "ACTIVEMQ_OPTS_MEMORY=-Xmx4G", want: "-Xmx4G@1"},

@@ -1,7 +1,6 @@
 package jasypt
 
 import (
-	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/des"
@@ -10,10 +9,10 @@ import (
 	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/sha512"
-	"encoding/binary"
 	"hash"
 	"slices"
-	"unicode/utf16"
+
+	"hopwire/internal/java/pbe"
 )
 
 // Algorithms lists the supported algorithms, for messages.
@@ -86,31 +85,7 @@ func hmacAndAES(h func() hash.Hash, keyBytes int) algorithm {
 
 // sha1AndTripleDES derives key and vector as in PKCS #12 (RFC 7292, appendix B).
 func sha1AndTripleDES(password string, salt []byte, iterations int) (cipher.Block, []byte, error) {
-	const v = sha1.BlockSize
-	var wide []byte
-	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
-		wide = binary.BigEndian.AppendUint16(wide, unit)
-	}
-	fill := func(b []byte) []byte { return bytes.Repeat(b, v)[:(len(b)+v-1)/v*v] }
-	derive := func(purpose byte, size int) (out []byte) {
-		input := slices.Concat(fill(salt), fill(wide))
-		for len(out) < size {
-			sum := sha1.Sum(slices.Concat(fill([]byte{purpose}), input))
-			for range iterations - 1 {
-				sum = sha1.Sum(sum[:])
-			}
-			out = append(out, sum[:]...)
-			addend := fill(sum[:])
-			for block := range slices.Chunk(input, v) {
-				carry := 1
-				for i := v - 1; i >= 0; i-- {
-					carry += int(block[i]) + int(addend[i])
-					block[i], carry = byte(carry), carry>>8
-				}
-			}
-		}
-		return out[:size]
-	}
-	block, err := des.NewTripleDESCipher(derive(1, 3*des.BlockSize))
-	return block, derive(2, des.BlockSize), err
+	key := pbe.DeriveKey(sha1.New, password, salt, iterations, pbe.ForKey, 3*des.BlockSize)
+	block, err := des.NewTripleDESCipher(key)
+	return block, pbe.DeriveKey(sha1.New, password, salt, iterations, pbe.ForIV, des.BlockSize), err
 }

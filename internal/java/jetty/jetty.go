@@ -3,7 +3,6 @@
 package jetty
 
 import (
-	"bytes"
 	"crypto/md5"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -15,6 +14,7 @@ import (
 	"strings"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/base/charset"
 	"hopwire/internal/java/properties"
 )
 
@@ -38,11 +38,17 @@ const maxProblems = 10
 
 // ParseRealm parses a jetty-realm.properties file. It fails if no user in it could log in.
 func ParseRealm(data []byte) (*Realm, error) {
-	if bytes.IndexByte(data, 0) >= 0 {
+	text := charset.Text(data)
+	if strings.ContainsRune(text, 0) {
 		return nil, advice.New("the file has NUL bytes, as in UTF-16", "save it as UTF-8")
 	}
 	r := &Realm{users: map[string]user{}}
-	lines := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
+	file := properties.Parse(text)
+	for _, e := range file.Invalid[:min(len(file.Invalid), maxProblems)] {
+		r.Problems = append(r.Problems, advice.New(fmt.Sprintf(
+			"line %d is not valid UTF-8, so its user cannot log in", e.Line), charset.SaveAsUTF8))
+	}
+	lines := file.Values
 	for _, name := range slices.Sorted(maps.Keys(lines)) {
 		switch u, err := parseUser(lines[name]); {
 		case err == nil:
@@ -54,9 +60,6 @@ func ParseRealm(data []byte) (*Realm, error) {
 		default:
 			r.Problems = append(r.Problems, fmt.Errorf("user %.100q cannot log in: %w", name, err))
 		}
-	}
-	if properties.IsWindows1252(string(data)) {
-		r.Problems = append(r.Problems, advice.New(properties.Windows1252Text, "save it as UTF-8"))
 	}
 	switch {
 	case len(r.users) > 0:

@@ -82,12 +82,16 @@ func TestTheUnixHashOfAStockPasswordAdmitsOnlyThatPassword(t *testing.T) {
 	}
 }
 
-func TestACharacterOfWindows1252IsReported(t *testing.T) {
-	for text, want := range map[string]int{"ann: 5\x80, admin": 1, "ann: 5€, admin": 0,
-		"# 5\x80\nann: \xe4, admin": 0} {
-		realm, err := ParseRealm([]byte(text))
-		if err != nil || len(realm.Problems) != want {
-			t.Errorf("%q: %+v, %v", text, realm, err)
+func TestALineThatIsNotUTF8FailsAlone(t *testing.T) {
+	realm, err := ParseRealm([]byte("# \xe4\nann: 5€, admin\nbob: old, admin\nbob: \xe4, admin"))
+	if err != nil || len(realm.Problems) != 1 ||
+		!strings.Contains(realm.Problems[0].Error(), "line 4 is not valid UTF-8") {
+		t.Fatalf("%+v, %v", realm, err)
+	}
+	for login, want := range map[[2]string]bool{{"ann", "5€"}: true, {"bob", "old"}: false,
+		{"bob", "ä"}: false, {"bob", "\xe4"}: false} {
+		if _, got := realm.Check(login[0], login[1]); got != want {
+			t.Errorf("the login %q succeeds: %t", login, got)
 		}
 	}
 }

@@ -16,7 +16,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/java/properties"
 )
 
@@ -51,7 +53,8 @@ type user struct {
 // later split each line at white space. A password is accepted in either reading.
 func Parse(passwordFile, accessFile []byte) (*Users, error) {
 	all := &Users{users: map[string][]user{}}
-	passwords, levels := properties.Decode(text(passwordFile)), properties.Decode(text(accessFile))
+	passwords := all.read("password", passwordFile)
+	levels := all.read("access", accessFile)
 	add := func(name string, password []string) error {
 		access := strings.Fields(levels[name])
 		if accessFile == nil {
@@ -64,20 +67,21 @@ func Parse(passwordFile, accessFile []byte) (*Users, error) {
 		return err
 	}
 	isContinued := false
-	for line := range strings.Lines(text(passwordFile)) {
+	for line := range strings.Lines(charset.Text(passwordFile)) {
 		words := strings.Fields(line)
 		isEntry := len(words) > 1 && !strings.ContainsAny(words[0][:1], "#!") && words[1] != `\`
 		if isEntry {
 			delete(all.users, words[0]) // the last line of a user counts
 		}
-		if isEntry && (isContinued || strings.Contains(line, `\`)) { // elsewhere the readings agree
+		mayDiffer := isContinued || strings.Contains(line, `\`) // elsewhere the readings agree
+		if isEntry && mayDiffer && utf8.ValidString(line) {
 			_ = add(words[0], words[1:]) // the other reading reports a mistake
 		}
 		isContinued = strings.HasSuffix(strings.TrimSpace(line), `\`)
 	}
 	for _, name := range slices.Sorted(maps.Keys(passwords)) {
 		switch err := add(name, strings.Fields(passwords[name])); {
-		case len(all.users[name]) > 0, len(all.Problems) == maxProblems:
+		case len(all.users[name]) > 0, len(all.Problems) >= maxProblems:
 		case strings.TrimSpace(passwords[name]) == "": // the name may be a password
 			all.Problems = append(all.Problems, err)
 		default:
@@ -93,7 +97,15 @@ func Parse(passwordFile, accessFile []byte) (*Users, error) {
 	return nil, errors.New("the file has no user; write NAME PASSWORD")
 }
 
-func text(file []byte) string { return strings.TrimPrefix(string(file), "\uFEFF") }
+// read returns the valid entries of the password file or the access file, and notes the others.
+func (all *Users) read(kind string, data []byte) map[string]string {
+	file := properties.Read(data)
+	for _, e := range file.Invalid[:min(len(file.Invalid), maxProblems/2)] {
+		all.Problems = append(all.Problems, fmt.Errorf("line %d of the %s file is not valid UTF-8, so"+
+			" its user cannot log in; %s", e.Line, kind, charset.SaveAsUTF8))
+	}
+	return file.Values
+}
 
 // parseUser takes the words after a user's name in each file. Since version 10, Java replaces each
 // password in the file by a salt, a digest and the name of its algorithm.

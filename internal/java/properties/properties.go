@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"hopwire/internal/base/charset"
 )
 
 const blanks = " \t\f"
@@ -58,61 +60,60 @@ func escape(b *strings.Builder, text string, key bool) {
 	}
 }
 
-// Decode parses properties. It handles comments (# and !), the separators =, : and white space,
-// continuation lines, \uXXXX and the usual escapes. Text that is not UTF-8 is read as ISO 8859-1.
-// It accepts any input, and the last of duplicate keys wins.
-func Decode(text string) map[string]string {
-	values, _ := DecodeWithRepeats(text)
-	return values
+// File is the content of a properties file.
+type File struct {
+	// Values has the last line of each key, unless that line is among Invalid.
+	Values map[string]string
+	// Repeated has a key for each line that replaces an earlier one.
+	Repeated []string
+	// Invalid has the entries that are not valid UTF-8.
+	Invalid []Entry
 }
 
-// DecodeWithRepeats is Decode, and also returns a key for each line that replaces an earlier one.
-func DecodeWithRepeats(text string) (values map[string]string, repeated []string) {
-	if !utf8.ValidString(text) {
-		runes := make([]rune, len(text))
-		for i := range len(text) {
-			runes[i] = rune(text[i])
-		}
-		text = string(runes)
-	}
-	values = map[string]string{}
+// Entry names an entry of a file.
+type Entry struct {
+	Key  string
+	Line int // on which the entry begins, from 1
+}
+
+// Read parses a file that is UTF-8, or has a byte order mark.
+func Read(data []byte) File { return Parse(charset.Text(data)) }
+
+// Decode returns the Values of Parse.
+func Decode(text string) map[string]string { return Parse(text).Values }
+
+// Parse parses properties. It handles comments (# and !), the separators =, : and white space,
+// continuation lines, \uXXXX and the usual escapes. It accepts any input.
+func Parse(text string) File {
+	f := File{Values: map[string]string{}}
 	for _, line := range logical(text) {
-		key, value := split(line)
+		key, value := split(line.text)
 		key = unescape(key)
-		if _, found := values[key]; found {
-			repeated = append(repeated, key)
+		if _, found := f.Values[key]; found {
+			f.Repeated = append(f.Repeated, key)
 		}
-		values[key] = unescape(value)
+		if utf8.ValidString(line.text) {
+			f.Values[key] = unescape(value)
+			continue
+		}
+		delete(f.Values, key) // a password that this line replaces must not come back
+		f.Invalid = append(f.Invalid, Entry{key, line.number})
 	}
-	return values, repeated
+	return f
 }
 
-// Windows1252Text describes a file for which IsWindows1252 is true.
-const Windows1252Text = "the file looks like Windows-1252 but is read as ISO 8859-1, which has no" +
-	" euro sign, dashes or curved quotes"
-
-// IsWindows1252 reports whether Decode misreads a key or a value, because it has a character of
-// Windows-1252 that is a control character in ISO 8859-1. Comments do not count.
-func IsWindows1252(text string) bool {
-	if utf8.ValidString(text) {
-		return false
-	}
-	isControl := func(r rune) bool { return r >= 0x80 && r <= 0x9f }
-	for key, value := range Decode(text) {
-		if strings.ContainsFunc(key+value, isControl) {
-			return true
-		}
-	}
-	return false
+type logicalLine struct {
+	text   string
+	number int // of its first physical line
 }
 
 // logical returns the logical lines, with continuations joined and without comments and empty
 // lines. An empty line ends a continuation. While a logical line is still empty, comments and empty
 // lines are skipped as they are between lines.
-func logical(text string) []string {
-	var out []string
-	joined, open := "", false
-	for text != "" {
+func logical(text string) []logicalLine {
+	var out []logicalLine
+	joined, open, first := "", false, 0
+	for number := 1; text != ""; number++ {
 		var line, end string
 		line, end, text = natural(text)
 		line = strings.TrimLeft(line, blanks)
@@ -120,15 +121,19 @@ func logical(text string) []string {
 			open = false
 			continue
 		}
+		if joined == "" {
+			first = number
+		}
 		if open = continues(line); !open {
-			out, joined = append(out, joined+line), ""
+			out = append(out, logicalLine{joined + line, first})
+			joined = ""
 			continue
 		}
 		joined += line[:len(line)-1]
 		open = end != "\r\n" // Java notices the end of input only after a one-character line end
 	}
 	if joined != "" || open {
-		out = append(out, joined)
+		out = append(out, logicalLine{joined, first})
 	}
 	return out
 }

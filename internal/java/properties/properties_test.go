@@ -20,14 +20,14 @@ func TestForms(t *testing.T) {
 	for text, want := range map[string]map[string]string{
 		"  a = 1\nb:2\nc 3\nd\n! no\ne=x\\\n   y\r\nf=\\u0041\\t\n\n": {"a": "1", "b": "2",
 			"c": "3", "d": "", "e": "xy", "f": "A\t"},
-		"a=1\na=2":                {"a": "2"},
-		"# c\\\na=1":              {"a": "1"},
-		"a=x\\":                   {"a": "x"},
-		"a=x\\\\\nb=y":            {"a": "x\\", "b": "y"},
-		"a\\ b\\=c = d e ":        {"a b=c": "d e "},
-		"a=\\é\\uD83D\\uDE00\\u1": {"a": "é😀u1"},
-		"a=\xe9":                  {"a": "é"},
-		"# c\n! c\n a = 1 \r\nb:2\nc 3\nd\\=e=4\\\n   5\nf=\\u00fc\\t\ng=h=i\nj\nk=\\\\\nl=\xfc\n": {
+		"a=1\na=2":                 {"a": "2"},
+		"# c\\\na=1":               {"a": "1"},
+		"a=x\\":                    {"a": "x"},
+		"a=x\\\\\nb=y":             {"a": "x\\", "b": "y"},
+		"a\\ b\\=c = d e ":         {"a b=c": "d e "},
+		"a=\\é\\uD83D\\uDE00\\u1":  {"a": "é😀u1"},
+		"# \xe9\na=1\na=\xe9\nb=é": {"b": "é"},
+		"# c\n! c\n a = 1 \r\nb:2\nc 3\nd\\=e=4\\\n   5\nf=\\u00fc\\t\ng=h=i\nj\nk=\\\\\nl=ü\n": {
 			"a": "1 ", "b": "2", "c": "3", "d=e": "45", "f": "ü\t", "g": "h=i", "j": "",
 			"k": `\`, "l": "ü"},
 		"":   {},

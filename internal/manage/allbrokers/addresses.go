@@ -12,7 +12,9 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/manage/operate"
 )
@@ -99,11 +101,7 @@ func readList(path string) (list addressList, err error) {
 		return nil, fmt.Errorf("%s is larger than 1 MiB; cover many hosts with one line, as in"+
 			" https://*.example.com:8161", path)
 	}
-	text, err := spring.Text(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	text = strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(text)
+	text := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(charset.Text(data))
 	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		if line = strings.TrimSpace(line); line == "" {
@@ -119,6 +117,9 @@ func readList(path string) (list addressList, err error) {
 }
 
 func parseLine(line string) (address, error) {
+	if !utf8.ValidString(line) {
+		return address{}, errors.New(charset.InvalidLine + "; " + charset.SaveAsUTF8)
+	}
 	if strings.ContainsAny(line, ", \t") {
 		return address{}, errors.New("write one address on each line")
 	}

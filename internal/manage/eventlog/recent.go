@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/manage/operate"
 )
 
@@ -94,9 +95,4 @@ func field(a slog.Attr) operate.Field {
 	return operate.Field{Name: a.Key, Value: shorten(a.Value.Resolve().String())}
 }
 
-func shorten(text string) string {
-	if len(text) <= maxFieldBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxFieldBytes], "") + "..."
-}
+func shorten(text string) string { return clip.WithDots(text, maxFieldBytes) }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/base/terminal"
 )
 
@@ -50,7 +51,7 @@ func (w lineWriter) put(text terminal.Text) { _, _ = w.WriteString(string(text))
 func (w lineWriter) putText(key terminal.Text, text string) {
 	w.put(`,"` + key + `":"`)
 	for len(text) > 0 {
-		n := pieceEnd(text)
+		n := len(clip.Bytes(text, pieceBytes))
 		quoted, _ := json.Marshal(text[:n]) // any string can be encoded
 		w.put(terminal.JSON(quoted[1 : len(quoted)-1]))
 		text = text[n:]
@@ -68,17 +69,4 @@ func (w lineWriter) putBytes(key terminal.Text, value []byte) {
 		w.put(terminal.Text(base64.StdEncoding.EncodeToString(piece)))
 	}
 	w.put(`"`)
-}
-
-// pieceEnd returns the length of a text's first piece, which does not end within a character.
-func pieceEnd(text string) int {
-	if len(text) <= pieceBytes {
-		return len(text)
-	}
-	for end := pieceBytes; end > pieceBytes-utf8.UTFMax; end-- {
-		if utf8.RuneStart(text[end]) {
-			return end
-		}
-	}
-	return pieceBytes // these bytes are not UTF-8
 }

@@ -113,7 +113,7 @@ func (l *Lapses) Close(hasFailed bool) {
 func (l *Lapses) Note(kind LapseKind, peer, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.add(lapse{Kind: kind, TimeMs: time.Now().UnixMilli(), Peer: clip(peer), Text: clip(text)})
+	l.add(lapse{Kind: kind, TimeMs: time.Now().UnixMilli(), Peer: shorten(peer), Text: shorten(text)})
 }
 
 // add must be called with mu held.
@@ -184,7 +184,7 @@ func (l *Lapses) load(path string) {
 	l.all = nil
 	for _, x := range stored.Lapses {
 		if ago := nowMs - x.TimeMs; ago >= 0 && ago < retentionMs {
-			l.add(lapse{Kind: x.Kind, TimeMs: x.TimeMs, Peer: clip(x.Peer), Text: clip(x.Text)})
+			l.add(lapse{Kind: x.Kind, TimeMs: x.TimeMs, Peer: shorten(x.Peer), Text: shorten(x.Text)})
 		}
 	}
 	if stored.Process != "" && stored.Process != thisProcess() {

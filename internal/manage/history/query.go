@@ -58,7 +58,7 @@ func (r *Recorder) Query(ctx context.Context, q Query) (h *operate.History, know
 		h.Destination = q.Destination.String()
 	}
 	h.Bridge = q.Bridge
-	destination, bridge := clip(h.Destination), clip(h.Bridge)
+	destination, bridge := shorten(h.Destination), shorten(h.Bridge)
 	h.Incidents = r.timeline.list(func(x *operate.Incident) bool {
 		own := destination != "" && x.Destination == destination || bridge != "" && x.Bridge == bridge
 		known = known || own

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 )
@@ -85,9 +86,11 @@ var (
 	coverageKey = key{name: "coverage"}
 )
 
-func destinationKey(d message.Destination) key { return key{ofDestination, d.Kind, clip(d.Name)} }
+func destinationKey(d message.Destination) key {
+	return key{ofDestination, d.Kind, shorten(d.Name)}
+}
 
-func bridgeKey(name string) key { return key{group: ofBridge, name: clip(name)} }
+func bridgeKey(name string) key { return key{group: ofBridge, name: shorten(name)} }
 
 func (k key) destination() message.Destination {
 	return message.Destination{Kind: k.kind, Name: k.name}
@@ -115,13 +118,13 @@ func (k key) merge(a, b values) (v values) {
 // maxTextBytes limits each name and text that is kept.
 const maxTextBytes = 250
 
-// clip shortens a long text. A checksum keeps long names apart.
-func clip(text string) string {
+// shorten shortens a long text. A checksum keeps long names apart.
+func shorten(text string) string {
 	if len(text) <= maxTextBytes {
 		return text
 	}
 	const suffix = len("...12345678")
-	return fmt.Sprintf("%s...%08x", strings.ToValidUTF8(text[:maxTextBytes-suffix], ""),
+	return fmt.Sprintf("%s...%08x", clip.Bytes(text, maxTextBytes-suffix),
 		crc32.ChecksumIEEE([]byte(text)))
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/manage/operate"
 )
 
@@ -60,8 +61,8 @@ func repeats(a, b *operate.Incident) bool {
 }
 
 func (t *timeline) add(x operate.Incident) {
-	x.Destination, x.Bridge, x.Text, x.By = clip(x.Destination), clip(x.Bridge), clip(x.Text),
-		clip(x.By)
+	x.Destination, x.Bridge, x.Text, x.By = shorten(x.Destination), shorten(x.Bridge), shorten(x.Text),
+		shorten(x.By)
 	x.LastMs, x.Count = x.TimeMs, 1
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,17 +102,14 @@ func (t *timeline) addCause(bridge, first, latest string) {
 	text := first
 	if latest != first {
 		const room = maxTextBytes / 2 // the rest is for the latest cause
-		if len(first) > room {
-			text = strings.ToValidUTF8(first[:room], "") + "..."
-		}
-		text += "; latest: " + latest
+		text = clip.WithDots(first, room) + "; latest: " + latest
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	list := t.byKind[operate.BridgeDown]
 	for i := len(list) - 1; i >= 0 && !t.closed; i-- {
-		if e := &list[i]; !e.restored && e.Bridge == clip(bridge) && e.firstText == clip(first) {
-			e.Text = clip(text)
+		if e := &list[i]; !e.restored && e.Bridge == shorten(bridge) && e.firstText == shorten(first) {
+			e.Text = shorten(text)
 			e.unsaved = true
 			return
 		}

@@ -3,8 +3,8 @@ package operate
 import (
 	"errors"
 	"strconv"
-	"unicode/utf8"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
@@ -167,13 +167,7 @@ func (b *Body) setEntries(entries primitive.Map, limit int) {
 
 // cut shortens a text to at most limit bytes, between two characters.
 func cut(text string, limit int) (short string, wasCut bool) {
-	if len(text) <= limit {
-		return text, false
-	}
-	for limit > 0 && !utf8.RuneStart(text[limit]) {
-		limit--
-	}
-	return text[:limit], true
+	return clip.Bytes(text, limit), len(text) > limit
 }
 
 // property converts a value of one of the types of a primitive.Entry.

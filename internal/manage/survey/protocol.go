@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
+	"hopwire/internal/base/clip"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
@@ -141,10 +141,7 @@ func parseCommand(text string) (c command, ok bool) {
 // pieces returns the commands that carry an encoded report.
 func pieces(id uint64, body string) (out []string) {
 	for len(body) > pieceBytes {
-		n := pieceBytes
-		for n > pieceBytes-utf8.UTFMax && !utf8.RuneStart(body[n]) {
-			n--
-		}
+		n := len(clip.Bytes(body, pieceBytes))
 		out, body = append(out, command{part, id, body[:n]}.String()), body[n:]
 	}
 	return append(out, command{report, id, body}.String())

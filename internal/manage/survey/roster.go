@@ -16,10 +16,8 @@ type Self struct {
 	Linked []string `json:"linked,omitempty"`
 }
 
-// The reasons why a broker of an older release does not answer.
-const (
-	unknownQuestion = "its version of Hopwire does not know the question"
-)
+// unknownQuestion is the answer to a kind of question that a later release has added.
+const unknownQuestion = "its version of Hopwire does not know the question"
 
 // Roster joins the reports for a question of kind Roster.
 func (r *Result) Roster() *operate.Roster {
@@ -80,10 +78,5 @@ func (r *Result) ownCluster() map[string]bool {
 }
 
 func silentEntry(b Broker, why string) operate.RosterEntry {
-	e := operate.RosterEntry{ID: string(b.ID), Name: b.Name, Silent: why}
-	if why == unknownQuestion {
-		e.Silent = "it runs an older release of Hopwire; upgrade it, or ask it by itself with --url"
-		e.Unmanageable = true
-	}
-	return e
+	return operate.RosterEntry{ID: string(b.ID), Name: b.Name, Silent: why}
 }

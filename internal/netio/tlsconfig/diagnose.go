@@ -42,7 +42,7 @@ func (c *Credentials) explainUntrusted(presented []*x509.Certificate, use x509.E
 	}
 	switch last := presented[len(presented)-1]; {
 	case !unknown && !noRoots:
-		return fmt.Errorf("certificate %s is not accepted: %s", Subject(leaf), clip(err.Error()))
+		return fmt.Errorf("certificate %s is not accepted: %s", Subject(leaf), shown(err.Error()))
 	case strings.Contains(err.Error(), "insecure algorithm"):
 		return fmt.Errorf("certificate %s or its issuer is signed with SHA-1 or MD5; issue it again"+
 			" with SHA-256", Subject(leaf))
@@ -51,7 +51,7 @@ func (c *Credentials) explainUntrusted(presented []*x509.Certificate, use x509.E
 			Subject(leaf))
 	default:
 		return fmt.Errorf("unknown issuer %q of certificate %s; add the issuer to the trust store",
-			clip(last.Issuer.String()), Subject(leaf))
+			shown(last.Issuer.String()), Subject(leaf))
 	}
 }
 
@@ -109,7 +109,7 @@ func ownFlaw(c *x509.Certificate, use x509.ExtKeyUsage) error {
 	var key struct{ Algorithm pkix.AlgorithmIdentifier }
 	switch unknown := unknownCritical(c); {
 	case len(unknown) > 0:
-		return advice.New("has the unknown critical extension "+clip(unknown[0].String()),
+		return advice.New("has the unknown critical extension "+shown(unknown[0].String()),
 			"issue it without, or with the extension not critical")
 	case !allowsUse(c, use):
 		return advice.New("has an extended key usage that does not allow this side of a connection",
@@ -148,7 +148,7 @@ func algorithmName(a pkix.AlgorithmIdentifier) string {
 	oid := a.Algorithm.String()
 	return cmp.Or(map[string]string{"1.2.840.113549.1.1.10": pss, "1.3.101.113": "Ed448",
 		"1.2.840.113549.1.1.14": "SHA-224 and RSA", "1.2.840.10045.4.3.1": "SHA-224 and ECDSA",
-		"1.2.840.10040.4.1": "DSA"}[oid], "the algorithm "+clip(oid))
+		"1.2.840.10040.4.1": "DSA"}[oid], "the algorithm "+shown(oid))
 }
 
 // ParseFix says how to replace a certificate that package x509 cannot parse.

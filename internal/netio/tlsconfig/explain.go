@@ -72,7 +72,7 @@ func (h *Handshake) reason(err error) string {
 		return errNoCertificate.Error()
 	case strings.HasPrefix(text, "failed to parse") && strings.Contains(text, "x509: "):
 		_, cause, _ := strings.Cut(text, "x509: ")
-		return "the peer's certificate, or one in its chain, is malformed (" + clip(cause) + "); " +
+		return "the peer's certificate, or one in its chain, is malformed (" + shown(cause) + "); " +
 			ParseFix
 	case strings.Contains(text, "unsupported public key"),
 		strings.Contains(text, "unsupported type of public key"):
@@ -86,7 +86,7 @@ func (h *Handshake) reason(err error) string {
 		// OpenSSL sends its alert unencrypted when it refuses a certificate in TLS 1.3.
 		return "the peer aborted, probably because it does not accept " + h.own()
 	}
-	return clip(text)
+	return shown(text)
 }
 
 func (h *Handshake) explainAlert(alert string) string {

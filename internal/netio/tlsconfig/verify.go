@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"hopwire/internal/base/clip"
 )
 
 // Credentials are the keys that one side presents, and the peers that it trusts. They must not
@@ -147,7 +149,7 @@ func checkName(c *x509.Certificate, host string) error {
 		kind = "IP address"
 	}
 	return fmt.Errorf("wrong name: the certificate is for %q, not for %s; add that %s to its"+
-		" subject alternative names", clip(strings.Join(all, ", ")), host, kind)
+		" subject alternative names", shown(strings.Join(all, ", ")), host, kind)
 }
 
 // Subject returns a certificate's subject in quotes, short enough for a line of the log.
@@ -156,7 +158,7 @@ func Subject(c *x509.Certificate) string {
 	if name == "" {
 		name = strings.Join(c.DNSNames, ", ")
 	}
-	return fmt.Sprintf("%q", clip(name))
+	return fmt.Sprintf("%q", shown(name))
 }
 
 // Date formats the start or end of a period of validity.
@@ -165,9 +167,6 @@ func Date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
 // maxShownBytes limits a text that a peer has chosen.
 const maxShownBytes = 200
 
-func clip(text string) string {
-	if len(text) <= maxShownBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxShownBytes], "") + "..."
+func shown(text string) string {
+	return clip.WithDots(text, maxShownBytes)
 }

@@ -12,7 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
+
+	"hopwire/openwire/primitive"
 )
 
 // A page file begins with two copies of its settings, as Java properties. A page begins with its
@@ -285,18 +286,9 @@ func (c *cursor) utf8() []byte {
 	if bytes.IndexByte(b, 0xc0) < 0 && bytes.IndexByte(b, 0xed) < 0 {
 		return b // no NUL and no surrogate, so the encodings are the same
 	}
-	var units []uint16
-	for i := 0; i < len(b); i++ {
-		unit := uint16(b[i])
-		switch {
-		case unit >= 0xe0 && i+2 < len(b):
-			unit = unit<<12 | uint16(b[i+1]&0x3f)<<6 | uint16(b[i+2]&0x3f)
-			i += 2
-		case unit >= 0xc0 && i+1 < len(b):
-			unit = unit&0x1f<<6 | uint16(b[i+1]&0x3f)
-			i++
-		}
-		units = append(units, unit)
+	text, err := primitive.UTF8(b)
+	if err != nil {
+		return b // a damaged name must not stop an import
 	}
-	return []byte(string(utf16.Decode(units)))
+	return []byte(text)
 }

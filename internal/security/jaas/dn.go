@@ -2,12 +2,12 @@ package jaas
 
 import (
 	"encoding/asn1"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf16"
+
+	"hopwire/internal/base/charset"
 )
 
 // keywords are the attribute names that Java prints. Other attributes appear as OID.1.2.3.
@@ -50,22 +50,15 @@ func distinguishedName(der []byte) (string, error) {
 }
 
 func attributeValue(v asn1.RawValue) string {
-	var units []uint16
 	switch v.Tag {
 	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagGeneralString:
 		return quoteValue(string(v.Bytes))
-	case asn1.TagT61String: // read as ISO 8859-1
-		for _, b := range v.Bytes {
-			units = append(units, uint16(b))
-		}
+	case asn1.TagT61String:
+		return quoteValue(charset.Decode(v.Bytes, charset.Latin1))
 	case asn1.TagBMPString:
-		for b := v.Bytes; len(b) >= 2; b = b[2:] {
-			units = append(units, binary.BigEndian.Uint16(b))
-		}
-	default:
-		return fmt.Sprintf("#%x", v.FullBytes)
+		return quoteValue(charset.Decode(v.Bytes, "UTF-16BE"))
 	}
-	return quoteValue(string(utf16.Decode(units)))
+	return fmt.Sprintf("#%x", v.FullBytes)
 }
 
 // quoteValue quotes a value that could be mistaken for several attributes. Java does not escape the

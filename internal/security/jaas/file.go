@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/base/charset"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/java/jasypt"
 	"hopwire/internal/java/properties"
@@ -133,11 +134,13 @@ func unchanged(a, b os.FileInfo) bool {
 }
 
 func (f *file[T]) decode(data []byte, v *version[T]) {
-	if bytes.IndexByte(data, 0) >= 0 {
+	text := charset.Text(data)
+	if strings.ContainsRune(text, 0) {
 		v.failure = &Problem{Broken, f.path, 0, hasNULBytes, moduleFails, saveAsUTF8}
 		return
 	}
-	values, repeated := properties.DecodeWithRepeats(strings.TrimPrefix(string(data), "\uFEFF"))
+	parsed := properties.Parse(text)
+	values, repeated := parsed.Values, parsed.Repeated
 	if f.cipher != nil {
 		if err := decrypt(values, jasypt.PasswordVariable, *f.cipher); err != nil {
 			a := advice.Of(err)
@@ -150,8 +153,9 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 			v.warnings = append(v.warnings, &Problem{Suspect, f.path, 0, text, consequence, fix})
 		}
 	}
-	if properties.IsWindows1252(string(data)) {
-		warn(properties.Windows1252Text, "names and passwords with them do not match", saveAsUTF8)
+	for _, e := range parsed.Invalid[:min(len(parsed.Invalid), maxWarnings)] {
+		v.warnings = append(v.warnings, &Problem{Suspect, f.path, e.Line, charset.InvalidLine,
+			"its user or group does not exist", saveAsUTF8})
 	}
 	slices.Sort(repeated)
 	for _, key := range slices.Compact(repeated) {
@@ -162,7 +166,7 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 		if properties.IsQuoted(values[key]) && len(v.warnings) < maxWarnings {
 			warn("the value of "+quote(key)+" is in quotes", "they are part of the value, as in ActiveMQ",
 				"remove them")
-			if values[key][0] != '"' { // 0.5.0 reported only double quotes
+			if values[key][0] != '"' { // check --production has passed files with other quotes
 				v.warnings[len(v.warnings)-1].Severity = Caution
 			}
 		}

@@ -300,11 +300,11 @@ func TestFilesInAnotherEncodingAreReported(t *testing.T) {
 		{files{"login.config": "// Eink\xe4ufer\n" + guest + `"a"; };`}, ""},
 		{files{"login.config": guest + "\"Eink\xe4ufer\"; };"}, `config:2: the value of the option`},
 		{files{"login.config": guest + "Eink\xe4ufer; };"}, "save the file as UTF-8"},
-		{files{"login.config": "\"\xe4\" { @GuestLoginModule required; };"}, "save the file as UTF-8"},
-		{files{"login.config": "\xff\xfer\x00 \x00{\x00"}, "as in UTF-16"},
-		{files{"users": "u=\xe4"}, ""},
+		{files{"login.config": "r\x00 \x00{\x00"}, "as in UTF-16"},
+		{files{"users": "\xff\xfeu\x00=\x00p\x00"}, ""},
+		{files{"users": "# \xe4\nu=ä"}, ""},
 		{files{"users": "u=5€"}, ""},
-		{files{"users": "u=5\x80"}, "users: the file looks like Windows-1252"},
+		{files{"users": "u=p\nv=\xe4"}, "users:2: the line is not valid UTF-8"},
 	} {
 		f := setUp(t, byPassword, files{"users": "u=p", "groups": "g=u"})
 		f.write(c.changed)

@@ -1,7 +1,6 @@
 package jaas
 
 import (
-	"bytes"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -11,9 +10,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/base/charset"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/security/loginconfig"
 )
@@ -68,7 +67,7 @@ const (
 const (
 	nobodyLogsIn = "nobody can log in through this realm"
 	hasNULBytes  = "the file has NUL bytes, as in UTF-16"
-	saveAsUTF8   = "save the file as UTF-8"
+	saveAsUTF8   = charset.SaveAsUTF8
 )
 
 // buildRealm reads login.config and creates the modules of a realm. The error is a *Problem.
@@ -97,16 +96,13 @@ func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
 	if err != nil && (name != "karaf" || !errors.Is(err, fs.ErrNotExist)) {
 		return nil, unreadable(o.File, err, nobodyLogsIn)
 	}
-	if bytes.IndexByte(data, 0) >= 0 {
+	text := charset.Text(data)
+	if strings.ContainsRune(text, 0) {
 		return nil, &Problem{Broken, o.File, 0, hasNULBytes, nobodyLogsIn, saveAsUTF8}
 	}
-	realms, err := loginconfig.Parse(string(data), o.Properties)
+	realms, err := loginconfig.Parse(text, o.Properties)
 	if e, failed := errors.AsType[*loginconfig.Error](err); failed {
-		fix := "correct the file"
-		if !utf8.Valid(data) {
-			fix += ", and " + saveAsUTF8
-		}
-		return nil, &Problem{Broken, o.File, e.Line, e.Text, nobodyLogsIn, fix}
+		return nil, &Problem{Broken, o.File, e.Line, e.Text, nobodyLogsIn, "correct the file"}
 	}
 	modules := realms[name]
 	switch {
@@ -126,9 +122,6 @@ func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
 		if others := slices.Sorted(maps.Keys(realms)); len(others) > 0 {
 			fix += fmt.Sprintf(", or let the plugin name one of %.60q",
 				others[:min(len(others), maxRealmsListed)])
-		}
-		if !utf8.Valid(data) { // the realm may be there, in another encoding
-			fix = saveAsUTF8 + ", which it is not; or " + fix
 		}
 		return nil, &Problem{Broken, o.File, 0,
 			fmt.Sprintf("there is no realm %q with a login module", name), nobodyLogsIn, fix}

@@ -49,7 +49,7 @@ func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Tex
 // Parse reads a file's text. properties are Java's system properties, for ${name} in the values of
 // options. The error is an *Error.
 func Parse(text string, properties map[string]string) (Realms, error) {
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\uFEFF"))
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	p := &parser{scanner: scanner{rest: text, line: 1}, properties: properties}
 	realms := Realms{}
 	for p.advance(); p.token.kind != endOfFile && p.err == nil; {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/config"
 	"hopwire/internal/java/jetty"
 	"hopwire/internal/java/properties"
@@ -86,7 +87,7 @@ func passwordModules(j *config.JAAS) []loginconfig.Module {
 	if err != nil {
 		return nil
 	}
-	realms, err := loginconfig.Parse(string(text), j.Properties())
+	realms, err := loginconfig.Parse(charset.Text(text), j.Properties())
 	if err != nil {
 		return nil
 	}
@@ -108,7 +109,7 @@ func usersFile(j *config.JAAS, m loginconfig.Module) string {
 // weakUsers returns the users of a file of passwords whose password is weak.
 func weakUsers(path string) (users []string) {
 	text, _ := config.ReadRegularFile(path) // without the file there are no users
-	passwords := properties.Decode(string(text))
+	passwords := properties.Read(text).Values
 	for _, user := range slices.Sorted(maps.Keys(passwords)) {
 		if isWeak(user, passwords[user]) {
 			users = append(users, user)
@@ -131,7 +132,7 @@ func weakConsoleUsers(w *config.Web) (users []string) {
 	}
 	stock := realm.StockUsers()
 	text, _ := config.ReadRegularFile(w.Users) // it has just been read
-	lines := properties.Decode(strings.TrimPrefix(string(text), "\uFEFF"))
+	lines := properties.Read(text).Values
 	for _, user := range slices.Sorted(maps.Keys(lines)) {
 		written, _, _ := strings.Cut(lines[user], ",")
 		password, _ := jetty.Deobfuscate(strings.TrimSpace(written)) // a damaged one admits nobody

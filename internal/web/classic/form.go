@@ -2,7 +2,6 @@ package classic
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -11,8 +10,9 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"hopwire/internal/base/charset"
 )
 
 const formType = "application/x-www-form-urlencoded"
@@ -53,7 +53,7 @@ func readParameters(r *http.Request) (text string, err error) {
 }
 
 // addPairs adds the parameters of a query or a form.
-func addPairs(to url.Values, encoded, charset string) error {
+func addPairs(to url.Values, encoded, encoding string) error {
 	count := 0
 	for pair := range strings.SplitSeq(encoded, "&") {
 		if pair == "" {
@@ -64,8 +64,8 @@ func addPairs(to url.Values, encoded, charset string) error {
 			return errTooManyParameters
 		}
 		rawName, rawValue, _ := strings.Cut(pair, "=")
-		name, badName := unescape(rawName, charset)
-		value, badValue := unescape(rawValue, charset)
+		name, badName := unescape(rawName, encoding)
+		value, badValue := unescape(rawValue, encoding)
 		if err := cmp.Or(badName, badValue); err != nil {
 			return fmt.Errorf("the parameters cannot be read: %w", err)
 		}
@@ -76,12 +76,12 @@ func addPairs(to url.Values, encoded, charset string) error {
 
 var errTooManyParameters = fmt.Errorf("a request may have at most %d parameters", maxParameters)
 
-func unescape(escaped, charset string) (string, error) {
+func unescape(escaped, encoding string) (string, error) {
 	raw, err := url.QueryUnescape(escaped)
 	if err != nil {
 		return "", err
 	}
-	return decode(raw, charset)
+	return decode(raw, encoding)
 }
 
 // property matches the beginning of NAME=VALUE in a form, but not that of JSON, XML or prose.
@@ -99,64 +99,24 @@ func hasOnlyProperties(form string) bool {
 	return true
 }
 
-var errCharset = errors.New("the charset is not supported; send the text as UTF-8")
+// errCharset is for a text with bytes that mean nothing in its charset.
+var errCharset = errors.New("the text is not valid in its charset; send it as UTF-8, or name its" +
+	" charset in Content-Type")
 
-// decode converts a text to UTF-8.
-func decode(raw, charset string) (string, error) {
-	switch strings.ReplaceAll(strings.ToLower(charset), "_", "-") {
-	case "utf-8", "utf8":
+// decode converts a text to UTF-8. A text in UTF-8 stays as it is, even with a byte order mark,
+// because it is the application's data.
+func decode(raw, name string) (string, error) {
+	text := raw
+	switch {
+	case charset.Canonical(name) == charset.UTF8 && !strings.EqualFold(name, "US-ASCII"):
 		return raw, nil
-	case "":
-		if utf8.ValidString(raw) {
-			return raw, nil
-		}
-		return fromLatin1(raw, nil), nil // the default of servlets
-	case "iso-8859-1", "iso8859-1", "latin1":
-		return fromLatin1(raw, nil), nil
-	case "windows-1252", "cp1252":
-		return fromLatin1(raw, windows1252), nil
-	case "utf-16":
-		if rest, marked := strings.CutPrefix(raw, "\xff\xfe"); marked {
-			return fromUTF16(rest, binary.LittleEndian)
-		}
-		return fromUTF16(strings.TrimPrefix(raw, "\xfe\xff"), binary.BigEndian)
-	case "utf-16be":
-		return fromUTF16(raw, binary.BigEndian)
-	case "utf-16le":
-		return fromUTF16(raw, binary.LittleEndian)
+	case name != "":
+		text = charset.Decode([]byte(raw), name)
+	case !strings.HasPrefix(raw, "\ufeff"):
+		text = charset.Text([]byte(raw))
 	}
-	// Other charsets agree with ASCII, unless they have zero bytes or escape sequences.
-	const escape = 0x1b
-	if strings.ContainsFunc(raw, func(c rune) bool { return c > '~' || c == 0 || c == escape }) {
+	if !utf8.ValidString(text) {
 		return "", errCharset
 	}
-	return raw, nil
-}
-
-// windows1252 has the characters from 0x80 on, where that charset differs from ISO-8859-1.
-var windows1252 = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f" +
-	"\u0090‘’“”•–—˜™š›œ\u009džŸ")
-
-// fromLatin1 decodes ISO-8859-1, with other characters from 0x80 on if there are any.
-func fromLatin1(raw string, from0x80 []rune) string {
-	var text strings.Builder
-	for _, b := range []byte(raw) {
-		c := rune(b)
-		if i := int(b) - 0x80; i >= 0 && i < len(from0x80) {
-			c = from0x80[i]
-		}
-		text.WriteRune(c)
-	}
-	return text.String()
-}
-
-func fromUTF16(raw string, order binary.ByteOrder) (string, error) {
-	if len(raw)%2 != 0 {
-		return "", errors.New("the text in UTF-16 ends in half a character")
-	}
-	units := make([]uint16, len(raw)/2)
-	for i := range units {
-		units[i] = order.Uint16([]byte(raw[2*i : 2*i+2]))
-	}
-	return string(utf16.Decode(units)), nil
+	return text, nil
 }

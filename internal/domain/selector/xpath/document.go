@@ -1,14 +1,18 @@
 package xpath
 
 import (
+	"bytes"
 	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/antchfx/xpath"
+
+	"hopwire/internal/base/charset"
 )
 
 // none stands for a missing child or sibling. It is the index of the root, which is never either.
@@ -35,6 +39,19 @@ type builder struct {
 	at         int32               // the open element
 	namespaces map[string][]string // by prefix, the innermost last
 	declared   [][]string          // the prefixes that each open element binds
+}
+
+// Decode parses a document in the encoding that its byte order mark or its declaration names.
+func Decode(raw []byte) (*Document, error) {
+	if text, isUTF8 := bytes.CutPrefix(raw, []byte("\ufeff")); isUTF8 {
+		return Read(string(text))
+	}
+	encoding := charset.OfXML(raw)
+	text := charset.File(raw, encoding)
+	if encoding != charset.UTF8 && !utf8.ValidString(text) { // it may be XML, in an unknown encoding
+		return nil, fmt.Errorf("the document cannot be read as %s", encoding)
+	}
+	return Read(text)
 }
 
 // Read parses a document from decoded text. It ignores any declared encoding.

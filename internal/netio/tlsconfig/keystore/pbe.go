@@ -12,14 +12,12 @@ import (
 	"crypto/sha512"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash"
-	"slices"
-	"unicode/utf16"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/java/pbe"
 )
 
 // The parameters of password-based encryption (RFC 8018, and appendix C of RFC 7292).
@@ -175,8 +173,10 @@ func legacyCipher(a pkix.AlgorithmIdentifier, password string) (cipher.Block, []
 	if err := checkIterations(p.Iterations); err != nil {
 		return nil, nil, err
 	}
-	block, err := c.create(deriveKey(sha1.New, password, p.Salt, p.Iterations, forKey, c.keyBytes))
-	return block, deriveKey(sha1.New, password, p.Salt, p.Iterations, forIV, des.BlockSize), err
+	key := pbe.DeriveKey(sha1.New, password, p.Salt, p.Iterations, pbe.ForKey, c.keyBytes)
+	vector := pbe.DeriveKey(sha1.New, password, p.Salt, p.Iterations, pbe.ForIV, des.BlockSize)
+	block, err := c.create(key)
+	return block, vector, err
 }
 
 // md5DESCipher is PBES1 of RFC 8018, with which users of PostgreSQL's JDBC driver encrypt keys.
@@ -194,39 +194,4 @@ func md5DESCipher(a pkix.AlgorithmIdentifier, password string) (cipher.Block, []
 	}
 	block, err := des.NewCipher(sum[:des.BlockSize])
 	return block, sum[des.BlockSize:], err
-}
-
-// The purposes of deriveKey.
-const forKey, forIV, forMAC = 1, 2, 3
-
-// deriveKey is the function of RFC 7292, appendix B.2. It returns size bytes.
-func deriveKey(digest func() hash.Hash, password string, salt []byte, iterations int, purpose byte,
-	size int) (out []byte) {
-	h := digest()
-	block := h.BlockSize()
-	fill := func(b []byte) []byte { // repeats b up to a whole number of blocks
-		return bytes.Repeat(b, block/max(1, len(b))+2)[:(len(b)+block-1)/block*block]
-	}
-	var wide []byte
-	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
-		wide = binary.BigEndian.AppendUint16(wide, unit)
-	}
-	input := slices.Concat(fill(salt), fill(wide))
-	for len(out) < size {
-		sum := slices.Concat(fill([]byte{purpose}), input)
-		for range iterations {
-			h.Reset()
-			h.Write(sum)
-			sum = h.Sum(sum[:0])
-		}
-		out = append(out, sum...)
-		addend := fill(sum)
-		for part := range slices.Chunk(input, block) { // part += addend + 1, in big-endian order
-			for i, carry := block-1, 1; i >= 0; i-- {
-				carry += int(part[i]) + int(addend[i])
-				part[i], carry = byte(carry), carry>>8
-			}
-		}
-	}
-	return out[:size]
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/java/pbe"
 	"hopwire/internal/netio/tlsconfig"
 )
 
@@ -119,7 +120,8 @@ func (m *macData) verify(content []byte, password string) error {
 	if err := checkIterations(m.Iterations); err != nil {
 		return err
 	}
-	mac := hmac.New(digest, deriveKey(digest, password, m.Salt, m.Iterations, forMAC, digest().Size()))
+	key := pbe.DeriveKey(digest, password, m.Salt, m.Iterations, pbe.ForMAC, digest().Size())
+	mac := hmac.New(digest, key)
 	mac.Write(content)
 	if !hmac.Equal(mac.Sum(nil), m.Digest.Value) {
 		return errPassword
