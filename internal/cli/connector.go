@@ -10,7 +10,6 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/target"
-	"hopwire/internal/config/spring"
 	"hopwire/internal/manage"
 )
 

@@ -19,7 +19,6 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
-	"hopwire/internal/config/spring"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/sim/check"

@@ -15,7 +15,6 @@ import (
 	"unicode/utf8"
 
 	"hopwire/internal/base/charset"
-	"hopwire/internal/config/spring"
 	"hopwire/internal/manage/operate"
 )
 

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"io"
 	"slices"
-	"unicode/utf8"
 
 	"hopwire/internal/base/clip"
 	"hopwire/internal/base/terminal"

@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"hopwire/internal/base/clip"

@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"sync"
 
 	"hopwire/internal/base/clip"
