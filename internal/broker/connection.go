@@ -69,6 +69,10 @@ func (c *Connection) Opened() bool { return c.conn.Opened }
 // any ConsumerInfo.
 func (c *Connection) Roams() bool { return c.b.rt.Roaming }
 
+// WaitsForSpace reports whether the response to one of the connection's sends or commits may have
+// to wait until consumers have freed space.
+func (c *Connection) WaitsForSpace() bool { return c.sender.WaitsForSpace() }
+
 // DurableSubscription returns the topic and the filters of one of the client's durable
 // subscriptions, as the ConsumerInfo that would resume it. One that the user may not resume does
 // not exist.

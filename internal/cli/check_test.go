@@ -122,20 +122,13 @@ func TestCheckMentionsActiveMQMappingWhereItIsUnsetAndHasAnEffect(t *testing.T) 
 	}
 }
 
-func TestCheckMentionsActiveMQUnsubscribeWhereItIsUnsetAndHasAnEffect(t *testing.T) {
+func TestCheckSaysThatActiveMQUnsubscribeHasNoEffect(t *testing.T) {
 	t.Parallel()
-	for uri, want := range map[string]bool{
-		"stomp+nio://127.0.0.1:0": true, "ws://127.0.0.1:0": true, "amqp://127.0.0.1:0": false,
-		"stomp://127.0.0.1:0?transport.activeMQUnsubscribe=false": false,
-		"auto://127.0.0.1:0?transport.activeMQUnsubscribe=true":   false,
-		"ws://127.0.0.1:0?transport.activeMQUnsubscribe=true":     false,
-	} {
-		out, code := play(t, "check", simFile(t, "m.xml", `<broker persistent="false">
-			<transportConnectors><transportConnector name="c" uri="`+uri+`"/>
+	for _, value := range []string{"true", "false"} {
+		expect(t, exitDone, `activeMQUnsubscribe[^\n]* no effect`, "check", "--all",
+			simFile(t, "m.xml", `<broker persistent="false"><transportConnectors><transportConnector
+			uri="stomp://127.0.0.1:0?transport.activeMQUnsubscribe=`+value+`"/>
 			</transportConnectors></broker>`))
-		if code != exitDone || strings.Contains(out, "activeMQUnsubscribe") != want {
-			t.Errorf("%s: exit code %d, want the option named: %v\n%s", uri, code, want, out)
-		}
 	}
 }
 

@@ -106,14 +106,15 @@ var limitCases = map[string]limitCase{
 		<filteredKahaDB queue="*"><usage><storeUsage limit="100kb"/></usage></filteredKahaDB>
 		</filteredPersistenceAdapters></mKahaDB></persistenceAdapter>`,
 		fill: sendUntil("persistent:true\n"), user: "queue://hog", fix: "raise the <usage>"},
-	"temp": {content: usageXML("memoryUsage"), fill: lowerLimit(operate.TempUsage, "", 1),
+	"temp": {content: usageXML("memoryUsage"),
+		fill: lowerLimit(operate.TempUsage, "persistent:false\n", 1),
 		user: "queue://hog", fix: "raise tempUsage"},
 	"storeDisk": {fill: func(s *limitScene, percent int) {
 		s.backlog("persistent:true\n")
 		s.pretend(percent)
 	}, user: "queue://hog", fix: "free disk space"},
 	"tempDisk": {content: usageXML("memoryUsage"), fill: func(s *limitScene, percent int) {
-		s.backlog("")
+		s.backlog("persistent:false\n")
 		s.pretend(percent)
 	}, user: "queue://hog", fix: "free disk space"},
 }

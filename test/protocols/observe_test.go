@@ -223,6 +223,9 @@ func sendSTOMP(t *testing.T, at site, connector string, sent func(string)) {
 		if s.name != "" {
 			options = append(options, stomp.SendOpt.Header(s.name, s.value))
 		}
+		if s.name != "persistent" && s.name != "JMSDeliveryMode" { // a receipt would imply true
+			options = append(options, stomp.SendOpt.Header("persistent", "false"))
+		}
 		if !s.binary {
 			options = append(options, stomp.SendOpt.NoContentLength)
 		}

@@ -276,14 +276,14 @@ func (s *Set) remove(c *Consumer) {
 
 // Unsubscribe executes a RemoveSubscriptionInfo and answers when the removal is durable.
 func (s *Set) Unsubscribe(cmd *message.RemoveSubscriptionInfo) {
-	if err := s.unsubscribe(cmd.SubscriptionName, cmd.Remark); err != nil {
+	if err := s.unsubscribe(cmd.SubscriptionName); err != nil {
 		s.conn.Answer(cmd, err)
 		return
 	}
 	s.m.journal.WhenDurable(func() { s.conn.Answer(cmd, nil) })
 }
 
-func (s *Set) unsubscribe(name, remark string) error {
+func (s *Set) unsubscribe(name string) error {
 	if err := s.conn.CheckOpen(s.conn.ID); err != nil {
 		return err
 	}
@@ -302,7 +302,7 @@ func (s *Set) unsubscribe(name, remark string) error {
 	if sub.InUse() {
 		return message.Errorf(message.NotFound, "Durable consumer is in use")
 	}
-	sub.Remove(message.Unsubscribed, strings.TrimSpace("was unsubscribed by its client "+remark))
+	sub.Remove(message.Unsubscribed, "was unsubscribed by its client")
 	return nil
 }
 

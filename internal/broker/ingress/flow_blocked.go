@@ -35,6 +35,7 @@ type flowState struct {
 	reserveBytes    int64           // the part of clientBytes that counts against ReserveBytes
 	peerBytes       int64           // the sum of blockedSends.peerBytes
 	transactedBytes int64           // of sends that open transactions hold in memory
+	blockedCommits  int             // the sum of blockedSends.commits
 	intake          intake
 }
 

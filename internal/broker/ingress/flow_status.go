@@ -142,7 +142,21 @@ func (in *Ingress) ShowBlockedCommit(topic *dest.Destination, reason message.Rea
 	q := &in.stateOf(topic).blocked
 	q.commits++
 	q.commitsReason = reason
-	return func() { q.commits-- }
+	in.flow.blockedCommits++
+	return func() {
+		q.commits--
+		in.flow.blockedCommits--
+	}
+}
+
+// WaitsForSpace reports whether flow control blocks one of the connection's sends, or whether any
+// commit or write of the broker waits for space.
+func (sd *Sender) WaitsForSpace() bool {
+	in := sd.in
+	if in.flow.blockedCommits > 0 || in.commits.CommitsQueued() || in.journal.Holding() {
+		return true
+	}
+	return sd.waitingBytes > 0 && in.AnyBlocked()
 }
 
 // Usage is the memory that sends use before they reach a destination, in bytes.

@@ -206,9 +206,8 @@ var protocolOptions = map[string][]Attribute{
 			"STOMP: a client is disconnected after twice its heart-beat interval, times this"),
 		attr("maxDataLength", Size, "104857600", Supported, "STOMP: overrides wireFormat.maxDataLength").
 			from(1).lenient(),
-		attr("activeMQUnsubscribe", Bool, "false", Supported, "STOMP: an UNSUBSCRIBE that names an "+
-			"open durable subscription is refused, as in ActiveMQ. By default it deletes the "+
-			"subscription with its messages").own(),
+		attr("activeMQUnsubscribe", Bool, "", NoEffect,
+			"STOMP: an UNSUBSCRIBE never deletes an open durable subscription").own(),
 	},
 	"mqtt": {
 		attr("defaultKeepAlive", Millis, "0", Supported,

@@ -134,8 +134,6 @@ type RemoveSubscriptionInfo struct {
 	Connection       ConnectionID
 	ClientID         string
 	SubscriptionName string
-	// Remark is a front's addition to the log's line about deleted messages. OpenWire has none.
-	Remark string
 }
 
 // TransactionType is the operation of a TransactionInfo.

@@ -173,9 +173,9 @@ func TestACommitWaitsForTheResultOfABlockedSend(t *testing.T) {
 		</policyEntries></policyMap></destinationPolicy>
 		<systemUsage><systemUsage sendFailIfNoSpaceAfterTimeout="50"/></systemUsage>`)
 	p := connect(t, b, "1.2")
-	p.do("SEND|destination:/queue/out||" + strings.Repeat("x", 80_000) + "@")
+	p.do("SEND|persistent:false|destination:/queue/out||" + strings.Repeat("x", 80_000) + "@")
 	p.send("BEGIN|transaction:t||@",
-		"SEND|transaction:t|receipt:s|destination:/queue/out||x@",
+		"SEND|persistent:false|transaction:t|receipt:s|destination:/queue/out||x@",
 		"COMMIT|transaction:t|receipt:c||@")
 	p.expect("ERROR", "|receipt-id:s|")
 	p.expect("ERROR", "|receipt-id:c|", "rolled back")

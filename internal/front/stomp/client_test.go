@@ -116,7 +116,7 @@ func (p *peer) expect(command string, parts ...string) received {
 	for _, part := range parts {
 		absent, negated := strings.CutPrefix(part, "!")
 		if strings.Contains(string(got)+"$", cmp.Or(absent, part)) == negated {
-			p.t.Fatalf("got %.600s\nwant %s", got, part)
+			p.t.Fatalf("got %.600s\nwant %.600s", got, part)
 		}
 	}
 	if !strings.HasPrefix(string(got), command+"|") {

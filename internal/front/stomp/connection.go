@@ -35,7 +35,8 @@ type connection struct {
 
 	subscriptions map[string][]*subscription // by id, the oldest first
 	consumers     map[int64]*subscription    // by the value of the consumer's id
-	holds         int                        // see holdDeliveriesUntil
+	holds         int                        // see addHolds
+	order         receiptOrder
 	acks          ackTable
 	transactions  map[string]*transaction
 	temps         map[string]message.Destination // by the client's name
@@ -164,30 +165,6 @@ func (c *connection) connect(f *frame) error {
 // serverName begins with ActiveMQ, because client libraries choose their dialect by it.
 const serverName = "ActiveMQ/Hopwire"
 
-// receipt returns the callback that answers a frame, or nil if it asks for no receipt.
-func (c *connection) receipt(f *frame) func(*message.Throwable) {
-	id, wanted := f.lookup("receipt")
-	if !wanted {
-		return nil
-	}
-	id = strings.Clone(id)
-	return func(err *message.Throwable) {
-		if err != nil {
-			c.sendError(err, id)
-			return
-		}
-		c.reply("RECEIPT", "", header{"receipt-id", id})
-	}
-}
-
-// receiptOrError is like receipt but never returns nil, so that a DISCONNECT waits for the result.
-func (c *connection) receiptOrError(f *frame) func(*message.Throwable) {
-	if done := c.receipt(f); done != nil {
-		return done
-	}
-	return c.reportError
-}
-
 func (c *connection) reply(command, body string, headers ...header) {
 	c.client.Session.Send(&reply{version: c.version, command: command, headers: headers, body: body})
 }
@@ -232,6 +209,7 @@ func (c *connection) Fail(err *message.Throwable) { c.sendError(err, "") }
 // Down implements converter.Protocol. A client that has sent DISCONNECT has left in order, even if
 // it did not wait for the end, so its sends that flow control blocks are still delivered.
 func (c *connection) Down(error) {
+	c.stopWaitingForReceipts() // the session is cut, so this writes nothing
 	if c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)
 	}
@@ -242,6 +220,7 @@ func (c *connection) Down(error) {
 func (c *connection) disconnect(f *frame) {
 	c.closing, c.leaving = true, true
 	c.client.Session.Cut() // the client may have stopped reading
+	c.stopWaitingForReceipts()
 	done := c.receiptOrError(f)
 	_, confirms := f.lookup("receipt")
 	c.client.WhenAnswered(func() {
@@ -272,11 +251,11 @@ func (c *connection) send(f *frame) (err error) {
 	if err != nil {
 		return err
 	}
-	done := c.receipt(f)
+	var done func(*message.Throwable)
 	if tx != nil {
 		m.Transaction = tx.id
 		done = c.transactedResult(f, tx)
-	} else if m.Persistent && done == nil {
+	} else if done = c.receipt(f); m.Persistent && done == nil {
 		done = c.reportLoss
 		m.NeverResent = true
 	}

@@ -21,6 +21,9 @@ func (r *reader) convert(f *frame, body []byte) error {
 		r.nowMS = time.Now().UnixMilli()
 	}
 	m := &message.Message{Priority: defaultPriority, Timestamp: r.nowMS}
+	// A client that asks for a confirmation counts on the message being kept, unless a header says
+	// that it need not be.
+	_, m.Persistent = f.lookup("receipt")
 	to, err := f.require("destination")
 	if err == nil && !namesOwnTemp(to) {
 		m.Destination, err = r.names.parse(to)

@@ -4,9 +4,11 @@
 //	frame.go, send.go                  the reader: frames, and the message of a SEND
 //	connection.go, subscription.go     the state on the loop
 //	ack.go, transaction.go             acknowledgements and transactions, also on the loop
+//	receipt.go                         receipts, and the messages that wait for them
 //	polling.go                         what stomp-php's polling workers need
 //	encode.go, transform.go            the encoder
 //	advisory.go, xstream.go            the bodies of advisories and maps, in XML or JSON
+//	xstream_parse.go                   the map in the body of a SEND
 //
 // docs/reference/stomp-rules.md lists the limits and the differences from ActiveMQ.
 package stomp
@@ -31,11 +33,10 @@ var Protocol = front.Protocol{Name: "STOMP", Configure: configure}
 
 // Settings are the options of a connector.
 type Settings struct {
-	limits            limits
-	heartBeat         heartBeat // for a client that sends none
-	grace             float64   // hbGracePeriodMultiplier
-	likeActiveMQ      bool      // activeMQMapping
-	keepsOpenDurables bool      // activeMQUnsubscribe
+	limits       limits
+	heartBeat    heartBeat // for a client that sends none
+	grace        float64   // hbGracePeriodMultiplier
+	likeActiveMQ bool      // activeMQMapping
 }
 
 // limits are the sizes that the body of a client's frame may have, in bytes. ActiveMQ counts the
@@ -63,7 +64,6 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 		return s, err
 	}
 	s.likeActiveMQ = converter.MapsLikeActiveMQ(o)
-	s.keepsOpenDurables = strings.EqualFold(o.Protocol["activeMQUnsubscribe"], "true")
 	if s.heartBeat, err = parseHeartBeat(cmp.Or(o.Protocol["defaultHeartBeat"], "0,0")); err != nil {
 		return s, refuse("option transport.defaultHeartBeat: %w", err)
 	}

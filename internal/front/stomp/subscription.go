@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"unicode"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
@@ -26,8 +27,46 @@ const (
 	individual
 )
 
-// ackModes are the values of the header ack. As in ActiveMQ, any other means auto.
-var ackModes = map[string]ackMode{"client": cumulative, "client-individual": individual}
+// parseAckMode reads the header ack. As in ActiveMQ, an unknown value means auto: libraries send
+// "none", "false" or the modes of other brokers. But a client that has misspelled one of the two
+// client modes counts on its messages being kept until it acknowledges them, so it is refused.
+func parseAckMode(value string) (ackMode, error) {
+	switch value {
+	case "", "auto":
+		return auto, nil
+	case "client":
+		return cumulative, nil
+	case "client-individual":
+		return individual, nil
+	}
+	letters := strings.Map(func(r rune) rune {
+		if !unicode.IsLetter(r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, value)
+	namesMode := strings.Contains(letters, "client") || strings.Contains(letters, "individual")
+	if namesMode || isTypoOf(letters, "client") || isTypoOf(letters, "clientindividual") {
+		return auto, refuse("header ack: %.40q is no mode; write client, client-individual or auto",
+			value)
+	}
+	return auto, nil
+}
+
+// isTypoOf reports whether text differs from word only by one missing, added or wrong letter, or by
+// two neighbouring letters that are swapped.
+func isTypoOf(text, word string) bool {
+	for text != "" && word != "" && text[0] == word[0] {
+		text = text[1:]
+		word = word[1:]
+	}
+	for text != "" && word != "" && text[len(text)-1] == word[len(word)-1] {
+		text = text[:len(text)-1]
+		word = word[:len(word)-1]
+	}
+	isSwap := len(text) == 2 && len(word) == 2 && text[0] == word[1] && text[1] == word[0]
+	return isSwap || max(len(text), len(word)) <= 1
+}
 
 // subscription is a SUBSCRIBE. The encoder reads id, hasID, transformation, ackPrefix and
 // info.Browser.
@@ -92,18 +131,22 @@ func (c *connection) subscribe(f *frame) error {
 // holdDeliveriesUntil keeps messages from overtaking a receipt that has to wait. A
 // prefetch of 0 would do that too, but a topic's limit of pending messages may depend on it.
 func (c *connection) holdDeliveriesUntil(done func(*message.Throwable)) func(*message.Throwable) {
-	c.holds++
-	c.client.HoldDeliveries(true)
+	c.addHolds(1)
 	return func(err *message.Throwable) {
 		done(err)
-		c.holds--
-		c.client.HoldDeliveries(c.holds > 0)
+		c.addHolds(-1)
 	}
+}
+
+// addHolds changes the number of reasons for which the broker must deliver nothing more.
+func (c *connection) addHolds(n int) {
+	c.holds += n
+	c.client.HoldDeliveries(c.holds > 0)
 }
 
 func (c *connection) parseSubscription(f *frame) (s *subscription, err error) {
 	id, hasID := f.lookup("id")
-	s = &subscription{id: strings.Clone(id), hasID: hasID, mode: ackModes[f.get("ack")],
+	s = &subscription{id: strings.Clone(id), hasID: hasID,
 		transformation: strings.Clone(f.get("transformation"))}
 	to := f.get("destination")
 	switch {
@@ -113,6 +156,9 @@ func (c *connection) parseSubscription(f *frame) (s *subscription, err error) {
 		return nil, refuse("Invalid empty or 'null' Destination header")
 	case len(s.id)+len(s.transformation) > maxName:
 		return nil, refuse("the headers id and transformation exceed %d bytes", maxName)
+	}
+	if s.mode, err = parseAckMode(f.get("ack")); err != nil {
+		return nil, err
 	}
 	info := &s.info
 	if info.Destination, err = parseDestination(to, c.temp); err != nil {
@@ -176,10 +222,12 @@ func setConsumerOptions(info *message.ConsumerInfo, f *frame) error {
 		checkShort(header{"activemq.subscriptionName", info.SubscriptionName}))
 }
 
-// unsubscribe closes a subscription. With activemq.subscriptionName it deletes a durable one.
+// unsubscribe closes a subscription. With activemq.subscriptionName it deletes a durable one,
+// which the broker refuses while that subscription is open.
 func (c *connection) unsubscribe(f *frame) error {
 	if durable := f.get("activemq.subscriptionName"); durable != "" {
-		c.deleteDurable(strings.Clone(durable), c.receiptOrError(f))
+		c.client.Execute(&message.RemoveSubscriptionInfo{Connection: c.client.ID,
+			ClientID: c.clientID, SubscriptionName: strings.Clone(durable)}, c.receiptOrError(f))
 		return nil
 	}
 	var s *subscription
@@ -204,21 +252,6 @@ func (c *connection) unsubscribe(f *frame) error {
 	return nil
 }
 
-// deleteDurable deletes a durable subscription. The broker refuses that while it is open, as
-// ActiveMQ does. Programs for Hopwire 0.2.0 and 0.4.0 expect it to be closed first.
-func (c *connection) deleteDurable(name string, done func(*message.Throwable)) {
-	remove := &message.RemoveSubscriptionInfo{Connection: c.client.ID, ClientID: c.clientID,
-		SubscriptionName: name}
-	for _, s := range c.consumers {
-		if s.info.SubscriptionName == name && !c.keepsOpenDurables {
-			c.closeSubscription(s, nil)
-			remove.Remark = "while it was open (to keep it, leave activemq.subscriptionName out of" +
-				" UNSUBSCRIBE, or set transport.activeMQUnsubscribe=true on the connector)"
-		}
-	}
-	c.client.Execute(remove, done)
-}
-
 // oldestOf returns the oldest subscription of a destination, or nil.
 func (c *connection) oldestOf(d message.Destination) (found *subscription) {
 	for number, s := range c.consumers {
@@ -230,11 +263,14 @@ func (c *connection) oldestOf(d message.Destination) (found *subscription) {
 }
 
 func (c *connection) closeSubscription(s *subscription, done func(*message.Throwable)) {
+	s.closed = true
+	c.stopWaitingForReceipts() // the broker must know the number of each delivery of s
 	c.client.CloseConsumer(s.info.ID, done)
 	c.forgetSubscription(s)
 }
 
 func (c *connection) forgetSubscription(s *subscription) {
+	c.stopWaitingForReceipts()
 	s.closed = true
 	delete(c.consumers, s.info.ID.Value)
 	c.acks.forgetAll(s)
@@ -248,6 +284,16 @@ func (c *connection) forgetSubscription(s *subscription) {
 
 // Deliver implements converter.Protocol.
 func (c *connection) Deliver(d converter.Delivery) {
+	if c.consumers[d.Consumer.Value].closed {
+		c.stopWaitingForReceipts()
+	} else if c.keepBehindReceipts(&d) {
+		return
+	}
+	c.write(d)
+}
+
+// write queues the MESSAGE of a delivery.
+func (c *connection) write(d converter.Delivery) {
 	s, m := c.consumers[d.Consumer.Value], d.Message
 	out := &delivery{Delivery: d, version: c.version, to: s, padded: s.followsReceipt}
 	s.followsReceipt = false
@@ -267,6 +313,7 @@ func (c *connection) Notify(cmd message.Command) {
 	switch cmd := cmd.(type) {
 	case *message.MessageDispatch:
 		if s := c.consumers[cmd.Consumer.Value]; s != nil && s.info.Browser {
+			c.stopWaitingForReceipts() // the end must follow the messages
 			c.reply("MESSAGE", "", header{"subscription", s.id}, header{"browser", "end"},
 				header{"destination", formatDestination(s.info.Destination)}, header{"message-id", "0"})
 		}

@@ -2,11 +2,6 @@ package stomp
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/json"
-	"encoding/xml"
-	"errors"
-	"fmt"
 	"strings"
 
 	"hopwire/internal/domain/message"
@@ -70,7 +65,7 @@ func bodyOf(m *message.Message, transformation string) (b body) {
 	return b
 }
 
-// typeName returns XStream's name for the type of a value. A nested map or list becomes a string.
+// typeName returns XStream's name for the type of a value.
 func typeName(value any) string {
 	switch value.(type) {
 	case nil:
@@ -79,6 +74,10 @@ func typeName(value any) string {
 		return "char"
 	case []byte:
 		return "byte-array"
+	case primitive.Map:
+		return "map"
+	case primitive.List:
+		return "list"
 	}
 	return cmp.Or(message.ScalarType(value), "string")
 }
@@ -97,118 +96,4 @@ func formatMap(m *message.Message, asXML bool) ([]byte, error) {
 	}
 	root := mapElement("map", entries)
 	return root.format(asXML), nil
-}
-
-// maxMapBytes limits a body that is transformed into a map.
-const maxMapBytes = 4 << 20
-
-// typedText is an entry's key or value.
-type typedText struct{ kind, text string }
-
-// setMap makes a map message of a body.
-func setMap(m *message.Message, how string, body []byte) (err error) {
-	var entries [][]typedText
-	switch {
-	case how != jmsMapXML && how != jmsMapJSON:
-		return fmt.Errorf("the transformation %.40q is not supported", how)
-	case len(body) > maxMapBytes:
-		return fmt.Errorf("a map may have %d bytes", maxMapBytes)
-	case how == jmsMapXML:
-		entries, err = parseMapXML(body)
-	default:
-		entries, err = parseMapJSON(body)
-	}
-	if err != nil {
-		return err
-	}
-	out := make(primitive.Map, len(entries))
-	for i, e := range entries {
-		if len(e) != 2 || e[0].kind != "string" {
-			return errors.New("each entry needs a key of type string, and one value")
-		}
-		out[i].Key = e[0].text
-		if out[i].Value, err = e[1].parse(); err != nil {
-			return fmt.Errorf("entry %.80q: %w", e[0].text, err)
-		}
-	}
-	content, err := primitive.AppendMap(nil, out)
-	if err == nil {
-		m.Body, m.Content = message.MapBody, content
-	}
-	return err
-}
-
-func parseMapXML(body []byte) (entries [][]typedText, err error) {
-	var doc struct {
-		XMLName xml.Name `xml:"map"`
-		Entries []struct {
-			Parts []struct {
-				XMLName xml.Name
-				Text    string `xml:",chardata"`
-			} `xml:",any"`
-		} `xml:"entry"`
-	}
-	err = xml.Unmarshal(body, &doc)
-	for _, e := range doc.Entries {
-		var parts []typedText
-		for _, p := range e.Parts {
-			parts = append(parts, typedText{p.XMLName.Local, p.Text})
-		}
-		entries = append(entries, parts)
-	}
-	return entries, err
-}
-
-// oneOrMany is a JSON array, or its only element.
-type oneOrMany[T any] []T
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (l *oneOrMany[T]) UnmarshalJSON(text []byte) error {
-	if text[0] == '[' {
-		return json.Unmarshal(text, (*[]T)(l))
-	}
-	*l = make([]T, 1)
-	return json.Unmarshal(text, &(*l)[0])
-}
-
-func parseMapJSON(body []byte) (entries [][]typedText, err error) {
-	var doc struct {
-		Map oneOrMany[struct {
-			Entry oneOrMany[map[string]oneOrMany[json.RawMessage]]
-		}]
-	}
-	if err := json.Unmarshal(body, &doc); err != nil || len(doc.Map) != 1 {
-		return nil, errors.New(`the body is not of the form {"map":{"entry":[...]}}`)
-	}
-	for _, e := range doc.Map[0].Entry {
-		var parts []typedText
-		add := func(kind string) {
-			for _, raw := range e[kind] {
-				text := string(raw)
-				_ = json.Unmarshal(raw, &text) // a number or a boolean stays as it is written
-				parts = append(parts, typedText{kind, text})
-			}
-		}
-		add("string")
-		for kind := range e {
-			if kind != "string" {
-				add(kind)
-			}
-		}
-		entries = append(entries, parts)
-	}
-	return entries, nil
-}
-
-// parse returns the value as one of the types of a primitive.Entry.
-func (t typedText) parse() (any, error) {
-	switch r := []rune(t.text); {
-	case t.kind == "null":
-		return nil, nil
-	case t.kind == "byte-array":
-		return base64.StdEncoding.DecodeString(t.text)
-	case t.kind == "char" && len(r) == 1 && r[0] <= 0xffff:
-		return primitive.Char(r[0]), nil
-	}
-	return message.ParseScalar(t.kind, t.text)
 }

@@ -28,6 +28,15 @@ func object(name string, children ...element) element {
 // field returns the element of a value of a type that a primitive.Entry can have.
 func field(name string, value any) element {
 	e := element{name: name}
+	switch nested := value.(type) {
+	case primitive.Map:
+		return mapElement(name, nested)
+	case primitive.List:
+		for _, item := range nested {
+			e.children = append(e.children, field(typeName(item), item))
+		}
+		return e
+	}
 	switch kind := typeName(value); kind {
 	case "null":
 	case "string", "char", "byte-array":
@@ -97,7 +106,7 @@ func (e *element) writeJSON(out *bytes.Buffer) {
 		defer out.WriteByte(']')
 	}
 	switch {
-	case e.children != nil:
+	case len(e.children) > 0:
 		writeJSONObject(out, e.class, e.children)
 	case e.literal:
 		out.WriteString(e.text)
@@ -107,7 +116,8 @@ func (e *element) writeJSON(out *bytes.Buffer) {
 	}
 }
 
-// writeJSONObject writes elements as an object. Neighbours with the same name become an array.
+// writeJSONObject writes elements as an object. Those with the same name become an array, so a list
+// of several types is sorted by type, as XStream sorts it.
 func writeJSONObject(out *bytes.Buffer, class string, members []element) {
 	out.WriteByte('{')
 	separator := ""
@@ -115,17 +125,18 @@ func writeJSONObject(out *bytes.Buffer, class string, members []element) {
 		out.WriteString(`"@class":"` + class + `"`)
 		separator = ","
 	}
-	for len(members) > 0 {
-		n := 1
-		for n < len(members) && members[n].name == members[0].name {
-			n++
+	var names []string
+	byName := map[string][]element{}
+	for _, e := range members {
+		if e.name != "" && byName[e.name] == nil {
+			names = append(names, e.name)
 		}
-		if name := members[0].name; name != "" {
-			out.WriteString(separator + `"` + name + `":`)
-			writeJSONValues(out, members[:n])
-			separator = ","
-		}
-		members = members[n:]
+		byName[e.name] = append(byName[e.name], e)
+	}
+	for _, name := range names {
+		out.WriteString(separator + `"` + name + `":`)
+		writeJSONValues(out, byName[name])
+		separator = ","
 	}
 	out.WriteByte('}')
 }

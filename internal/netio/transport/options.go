@@ -153,8 +153,7 @@ var inactivityOptions = map[string]bool{
 var protocolOptions = map[string]bool{
 	"maxFrameSize": true, "connectAttemptTimeout": true,
 	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, "maxDataLength": true, // STOMP
-	"activeMQUnsubscribe": true,
-	"defaultKeepAlive":    true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
+	"defaultKeepAlive": true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
 	"activeMQSubscriptionPrefetch": true, "allowLinkStealing": true, "compositeTopics": true,
 	"transformer": true, "producerCredit": true, "idleTimeout": true, // AMQP
 	"rejectFailedDeliveries": true,
@@ -171,7 +170,8 @@ var harmless = map[string]bool{
 	"logWriterName": true, "jmxPort": true, "minimumThreads": true, "randomize": true,
 	"reuseAddress": true, "keepAliveResponseRequired": true, "ignoreRemoteWireFormat": true,
 	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,
-	"minReconnectDelay": true, "http.": true, "jetty.": true,
+	"activeMQUnsubscribe": true,
+	"minReconnectDelay":   true, "http.": true, "jetty.": true,
 	"auto.": true, "websocket.": true, "protocols": true,
 }
 

@@ -21,18 +21,6 @@ func (r *Report) noteMapping() {
 		"Connectors that do not set it: " + listOf(names, maxListed) + "."}, "\n"))
 }
 
-// noteUnsubscribe does the same for the option activeMQUnsubscribe.
-func (r *Report) noteUnsubscribe() {
-	names := r.connectorsWithout("activeMQUnsubscribe", "stomp", "ws", "wss", "auto")
-	if len(names) == 0 {
-		return
-	}
-	r.Notes = append(r.Notes, strings.Join([]string{
-		"A STOMP UNSUBSCRIBE with activemq.subscriptionName deletes an open durable subscription with",
-		"its messages. ActiveMQ refuses it and keeps them; so does transport.activeMQUnsubscribe=true.",
-		"Connectors that do not set it: " + listOf(names, maxListed) + "."}, "\n"))
-}
-
 // connectorsWithout names the connectors that have one of some schemes, and leave an option unset.
 func (r *Report) connectorsWithout(option string, schemes ...string) (names []string) {
 	for _, n := range r.network.Nodes {

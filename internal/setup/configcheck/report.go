@@ -67,7 +67,6 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 	r.noteMixedNetwork()
 	r.noteSharedIDs()
 	r.noteMapping()
-	r.noteUnsubscribe()
 	r.suggest()
 	sortFindings(r.Findings, files)
 	return r, nil

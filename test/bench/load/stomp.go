@@ -10,9 +10,10 @@ import (
 // stomp is a client of STOMP 1.2, as RabbitMQ's plugin speaks it.
 type stomp struct {
 	*conn
-	route string // the headers of the destination
-	head  string // the start of a SEND frame
-	ack   []byte // the ack header of the last frame
+	route     string // the headers of the destination
+	head      string // the start of a SEND frame
+	ack       []byte // the ack header of the last frame
+	confirmed string // the last headers of a send with a receipt
 }
 
 func newSTOMP(c *conn, o Options) *stomp {
@@ -28,7 +29,12 @@ func newSTOMP(c *conn, o Options) *stomp {
 	if o.Persistent {
 		head += "persistent:true\n"
 	}
-	return &stomp{conn: c, route: route, head: head}
+	// A send with a receipt is persistent unless it says otherwise.
+	confirmed := "receipt:r\npersistent:false\n\n"
+	if o.Persistent {
+		confirmed = "receipt:r\n\n"
+	}
+	return &stomp{conn: c, route: route, head: head, confirmed: confirmed}
 }
 
 // await returns the body of the next frame of a command; others are dropped.
@@ -97,7 +103,7 @@ func (c *stomp) send(body []byte) error {
 
 func (c *stomp) request(body []byte) error {
 	c.out = append(c.out, c.head...)
-	c.wrap("receipt:r\n\n", body, "\x00")
+	c.wrap(c.confirmed, body, "\x00")
 	return nil
 }
 

@@ -92,7 +92,7 @@
     -->
     <transportConnectors>
       <transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>
-      <transportConnector name="stomp" uri="stomp://127.0.0.1:61613?transport.activeMQUnsubscribe=true"/>
+      <transportConnector name="stomp" uri="stomp://127.0.0.1:61613"/>
       <transportConnector name="mqtt" uri="mqtt://127.0.0.1:1883"/>
       <transportConnector name="amqp" uri="amqp://127.0.0.1:5672"/>
     </transportConnectors>

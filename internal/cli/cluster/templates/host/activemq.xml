@@ -110,8 +110,7 @@
     <transportConnectors>
       <transportConnector name="openwire"
           uri="ssl://${host.listen}:61617?wireFormat.offeredInactivityDuration=2000@AND_PROXY@"/>
-      <transportConnector name="stomp"
-          uri="stomp+ssl://${host.listen}:61614?transport.activeMQUnsubscribe=true@AND_PROXY@"/>
+      <transportConnector name="stomp" uri="stomp+ssl://${host.listen}:61614@PROXY@"/>
       <transportConnector name="mqtt" uri="mqtt+ssl://${host.listen}:8883@PROXY@"/>
       <transportConnector name="amqp" uri="amqp+ssl://${host.listen}:5671@PROXY@"/>
 @BRIDGE_CONNECTOR@
