@@ -258,6 +258,8 @@ func (c *Connection) execute(cmd message.Command) error {
 		c.consumers.SetPrefetch(cmd)
 	case *message.ConsumerCredit:
 		c.consumers.Credit(cmd)
+	case *message.MessageTooLarge:
+		c.consumers.Withhold(cmd)
 	case *message.MessageRelease:
 		c.consumers.Release(cmd)
 	case *message.BrokerInfo:

@@ -39,11 +39,16 @@ type verdict struct {
 	err      error
 }
 
+// loginResult receives the user that a login has been admitted as, or why it has failed.
+type loginResult func(*message.ConnectionInfo, message.Principal, error)
+
 // authenticate checks a login and passes the result to finish. While the Authenticator works in the
 // background, the front holds back the connection's further commands.
-func (c *Connection) authenticate(info *message.ConnectionInfo,
-	finish func(*message.ConnectionInfo, message.Principal, error)) {
+func (c *Connection) authenticate(info *message.ConnectionInfo, finish loginResult) {
 	l := &c.b.logins
+	if c.conn.Remote.ForeignPage != "" {
+		finish = c.requirePassword(finish)
+	}
 	check := c.checkOf(info)
 	if err := c.checkLogin(info); err != nil || l.authenticator == nil || c.isOperator(info) {
 		finish(info, message.Principal{User: info.UserName}, err)
@@ -67,6 +72,20 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 	h := &heldLogin{c: c, info: info, check: check, apply: apply, pause: minLoginPause}
 	h.deadline = c.b.rt.After(hold, h.giveUp)
 	h.try()
+}
+
+// requirePassword returns a loginResult that refuses a login unless its password has been checked.
+// A browser lets any site connect to any address that it can reach, such as 127.0.0.1.
+func (c *Connection) requirePassword(finish loginResult) loginResult {
+	return func(info *message.ConnectionInfo, as message.Principal, err error) {
+		isChecked := c.b.logins.authenticator != nil && info.Password != "" && !as.Guest
+		if err == nil && !isChecked {
+			err = message.Errorf(message.Denied, "pages of %s may not connect unless the broker checks"+
+				" their password; give them a login, or add that site to the connector's option"+
+				" websocket.allowedOrigins", c.conn.Remote.ForeignPage)
+		}
+		finish(info, as, err)
+	}
 }
 
 // checkOf returns the function that asks the Authenticator about a login. That function may run

@@ -49,6 +49,9 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 			` uri="nio://localhost:1"/></transportConnectors>`, "", `both listen on port 1.*\nrefused\n\z`,
 			2},
 		{strings.Replace(loopbackListener, "tcp:", "ws:", 1), "",
+			`session expiry interval.*page of another host is refused.* 0 risks\nserved\n\z`, 0},
+		{`<transportConnectors><transportConnector name="in"` +
+			` uri="ws://127.0.0.1:1?websocket.allowedOrigins=*"/></transportConnectors>`, "",
 			`risk: connector in accepts every web site.*\nserved\n\z`, 0},
 		{`<transportConnectors><transportConnector uri="ws://127.0.0.1:1?websocket.allowedOrigins=a"/>` +
 			`<transportConnector name="b" uri="ws://127.0.0.1:2?websocket.allowedOrigins=a/b"/>` +

@@ -23,12 +23,13 @@ type Conn struct {
 	LinkStealing bool
 	Paced        bool // see conn.Remote.Paced; set it before Up
 
-	closeLog *closeLog
-	refusals *closeLog
-	socket   *transport.Conn
-	protocol string
-	remote   string
-	cause    error // see Refuse
+	closeLog    *closeLog
+	refusals    *closeLog
+	socket      *transport.Conn
+	protocol    string
+	remote      string
+	foreignPage string // see conn.Remote
+	cause       error  // see Refuse
 }
 
 // Simulated returns a Conn that has no socket, no Session and no log, for the simulation.
@@ -55,7 +56,7 @@ func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.B
 	o := c.Options
 	r := broker.Remote{Address: c.remote, Connector: o.Name, Protocol: conn.Protocol(c.protocol),
 		HopwireLevel: hopwireLevel, Quota: o.Quota, LinkStealing: o.LinkStealing || c.LinkStealing,
-		Paced: c.Paced, InProcess: o.InProcess != nil}
+		Paced: c.Paced, InProcess: o.InProcess != nil, ForeignPage: c.foreignPage}
 	if c.socket != nil {
 		r.TLS, r.PeerCertificates = c.socket.Encrypted(), c.socket.PeerCertificates()
 		r.Member = c.socket.Member()

@@ -196,7 +196,8 @@ func (l *Listener) Serve(socket *transport.Conn) {
 
 func (l *Listener) startSession(socket *transport.Conn, protocol Choice) {
 	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, refusals: &l.refusals,
-		protocol: protocol.Name, socket: socket, remote: socket.Remote()}
+		protocol: protocol.Name, socket: socket, remote: socket.Remote(),
+		foreignPage: protocol.ForeignPage}
 	codec, handler := protocol.Accept(c)
 	options := socket.Options()
 	c.Session = session.New(session.Config{

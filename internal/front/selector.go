@@ -17,6 +17,8 @@ type Selector func(*transport.Conn) (*transport.Conn, Choice, error)
 type Choice struct {
 	Name   string
 	Accept Acceptor
+	// ForeignPage is that of conn.Remote.
+	ForeignPage string
 }
 
 // selectProtocol starts the session of a connection as soon as its protocol is known.

@@ -240,6 +240,8 @@ var brokerFixes = []fixCase{
 		b.edit("=20000", "=200000").restart()
 		receive(s.t, b.consume("Q"))
 	})},
+	{message.ReceiverLimit, "raise or remove max-message-size", onBrokers(refuseAsTooLarge)},
+	{message.SessionNotKept, "set a session expiry interval", onBrokers(returnWithoutExpiry)},
 	{message.NoLocal, "connect a consumer on another connection", onBrokers(func(s *scene) {
 		ctx, a := s.t.Context(), startFiled(s.t, "a", "")
 		session := a.session(client.AutoAck)

@@ -102,6 +102,9 @@ type Remote struct {
 	LinkStealing bool           // allowLinkStealing of the transport connector
 	Quota        *message.Quota // nil for no limits
 	TLS          bool           // the connection is encrypted
+	// ForeignPage is the quoted origin of a web page of another host, which may log in only with a
+	// password. It is "" for every other client.
+	ForeignPage string
 	// Paced says that the protocol holds deliveries back although the prefetch has room, as MQTT's
 	// Receive Maximum does. ActiveMQ would have dispatched those, so they are not pending messages.
 	Paced bool

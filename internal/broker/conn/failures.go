@@ -20,7 +20,9 @@ func (c *Conn) Fail(f failure.Failure) {
 	if c.IsBridge {
 		f.Peer = c.Peer.Name
 	}
-	if f.Reason != message.Returned && f.Reason != message.Poisoned { // those end no connection
+	switch f.Reason {
+	case message.Returned, message.Poisoned, message.SessionNotKept: // those end no connection
+	default:
 		c.failedUntil = c.rt.Mono() + aftermath
 	}
 	c.rt.Fail(f)

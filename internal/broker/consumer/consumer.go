@@ -303,6 +303,9 @@ func (c *Consumer) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision
 		if !c.mayRead(e) && !c.durable.NeverDelivers(e.Message.Destination) {
 			return message.Refused(message.AccessDenied)
 		}
+		if c.credit != nil && c.cannotTake(e.Message) {
+			return message.Refused(message.ReceiverLimit)
+		}
 		return message.Decision{}
 	}
 	return c.Decide(e.Message, e.RedeliveryCount())
@@ -340,6 +343,9 @@ func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision
 	}
 	if c.selector != nil && !c.m.selects(c.selector, m, redelivery) {
 		return message.Refused(message.SelectorNoMatch)
+	}
+	if c.credit != nil && c.cannotTake(m) {
+		return message.Refused(message.ReceiverLimit)
 	}
 	return message.Decision{}
 }

@@ -11,6 +11,8 @@ type credit struct {
 	limit   int64 // the deliveries so far plus the unused credit
 	granted int   // the credit after the last grant; it counts as the prefetch
 	choked  bool  // the connection's output was full, and Set.Resume has not run since
+	// maxMessageSize is the link's limit in bytes, or 0. See oversized.
+	maxMessageSize uint64
 	// released has the topic messages that the client has given back. They precede the backlog.
 	released []dest.BacklogItem
 }
@@ -24,6 +26,7 @@ func (s *Set) Credit(cmd *message.ConsumerCredit) {
 	if c.credit == nil {
 		c.credit = &credit{}
 	}
+	c.credit.maxMessageSize = cmd.MaxMessageSize
 	if c.pull != nil {
 		c.pull.finish()
 	}

@@ -61,6 +61,7 @@ type Manager struct {
 	network       Network
 	intake        Intake
 	deliveryIDs   DeliveryIDs
+	oversized     oversized
 	rejectDurable bool
 
 	sets      map[*conn.Conn]*Set // only for connections that have consumers

@@ -58,7 +58,7 @@ func keyOf(f *Failure) key {
 	k := key{kind: f.Kind, protocol: f.Client.Protocol, user: f.Client.User, host: f.Host(),
 		source: f.Source}
 	switch f.Reason {
-	case message.LinkStolen:
+	case message.LinkStolen, message.SessionNotKept:
 		k.id = f.Client.ID
 	case message.Returned, message.Poisoned, message.Uncommitted, message.Expired,
 		message.PendingLimit, message.NotScheduled, message.WrongTime, message.IDReused,

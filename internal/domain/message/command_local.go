@@ -22,6 +22,18 @@ type ConsumerCredit struct {
 	// Drain withdraws the rest of the credit as soon as no more messages are available. The broker
 	// reports that with a MessageDispatch without a message.
 	Drain bool
+	// MaxMessageSize is the link's limit in bytes, or 0. See MessageTooLarge.
+	MaxMessageSize uint64
+}
+
+// MessageTooLarge says that a receiver has refused a delivery because of its size. The broker then
+// withholds the message from consumers whose MaxMessageSize it exceeds.
+type MessageTooLarge struct {
+	Header
+	Consumer    ConsumerID
+	Destination Destination
+	ID          MessageID
+	Size        uint64 // in bytes, as encoded for the receiver
 }
 
 // MessageRelease gives one delivery of a consumer with link credit back, to be delivered again.

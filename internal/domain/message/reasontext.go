@@ -76,6 +76,10 @@ var consumerReasons = []ReasonText{
 		"On a bridge it counts messages that the peer sent over a link that is not duplex, which" +
 			" were rejected. Under `ignored` in `status --all` it counts browsers on the peer and" +
 			" commands that had no recipient here."},
+	{ReceiverLimit, "a message exceeds an AMQP receiver's max-message-size",
+		"raise or remove max-message-size in the receiver's program, or connect another consumer",
+		"A receiver has refused the message. It is withheld from receivers whose limit it exceeds," +
+			" and they receive the other messages. No setting of the broker changes that limit."},
 	{Paused, "an operator has paused the queue", "run hopwire resume QUEUE",
 		"The pause outlasts a restart and a failover."},
 	{ConsumersTooSlow, "the consumers work, but too slowly", "add consumers, or speed them up",
@@ -304,6 +308,10 @@ var connectionReasons = []ReasonText{
 		"give each application its own client id",
 		"This happens on a connector with `allowLinkStealing`. The replaced client is notified, and" +
 			" the log names both. Two applications with one client id keep disconnecting each other."},
+	{SessionNotKept, "an MQTT 5 client has returned for a session that ended with its connection",
+		"set a session expiry interval in the client's CONNECT, or let the client use MQTT 3.1.1",
+		"The client asks for no clean start, but sends no session expiry interval, which MQTT 5" +
+			" defines as 0. It has lost its subscriptions, and the messages of its absence."},
 	{Unstable, "a broker keeps crashing or pausing, or keeps losing its master or a link",
 		"remove the cause on the machine or the link that the finding names",
 		"The [count](history-rules.md#crashes-pauses-elections-and-broken-links) survives a restart." +

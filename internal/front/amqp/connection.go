@@ -141,6 +141,9 @@ func (c *connection) execute(f *frame) error {
 		}
 	case *codec.Close:
 		if c.phase == opened {
+			for _, s := range inOrder(c.sessions) {
+				s.withholdOversized(p.Error, nil)
+			}
 			c.leave()
 			return nil
 		}

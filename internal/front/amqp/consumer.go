@@ -280,7 +280,8 @@ func (k *consumer) grant() {
 	if k.credit == 0 {
 		k.drained()
 	}
-	cmd := &message.ConsumerCredit{Consumer: k.info.ID, Limit: k.dispatched}
+	cmd := &message.ConsumerCredit{Consumer: k.info.ID, Limit: k.dispatched,
+		MaxMessageSize: k.maxMessageSize}
 	if !k.s.blocked() && (k.keptBytes == 0 || k.s.c.keptBytes < maxKeptBytes) {
 		cmd.Limit, cmd.Drain = k.dispatched+int64(k.credit), k.drain
 	}
@@ -305,33 +306,36 @@ func (c *connection) Deliver(d converter.Delivery) {
 	}
 	k.dispatched++
 	payload, err := c.outbound.Encode(d.Message, d.Redelivery, c.client.Loop().Wall())
-	tooLarge := k.maxMessageSize > 0 && uint64(payload.Len()) > k.maxMessageSize
 	queued := d
 	if d.Message.Compressed { // the connection's output limit must count the decompressed bytes
 		queued.Message = &message.Message{ID: d.Message.ID, Properties: payload.Head,
 			Content: payload.Tail}
 	}
-	if err != nil || k.credit == 0 || tooLarge {
+	if err != nil || k.credit == 0 {
 		c.client.Deliver(skipped, &queued)
-		k.skip(&d, payload.Len(), err)
+		k.skip(&d, err)
 		return
 	}
 	s := k.s
+	var oversize uint64
+	if size := uint64(payload.Len()); k.maxMessageSize > 0 && size > k.maxMessageSize {
+		oversize = size
+	}
 	t := &transfer{payload: payload, perFrame: c.peerFrameSize - codec.MaxTransferBytes,
-		channel: s.channel, handle: k.handle, settled: k.presettled}
+		channel: s.channel, handle: k.handle, settled: k.presettled && oversize == 0}
 	k.credit--
 	k.deliveryCount++
 	wasBlocked := s.blocked()
 	switch {
 	case wasBlocked || int64(t.total()) > int64(s.peerWindow):
 		c.client.Deliver(skipped, &queued)
-		s.waiting = append(s.waiting, waitingFrames{to: k, delivery: k.track(&d), rest: t})
+		s.waiting = append(s.waiting, waitingFrames{to: k, delivery: k.track(&d, oversize), rest: t})
 		s.sendWaiting()
 	case t.settled:
 		s.transmit(t, nil)
 		c.client.DeliverAndAck(t, &queued)
 	default:
-		s.transmit(t, k.track(&d))
+		s.transmit(t, k.track(&d, oversize))
 		c.client.Deliver(t, &queued)
 	}
 	if k.credit == 0 {
@@ -342,21 +346,17 @@ func (c *connection) Deliver(d converter.Delivery) {
 	}
 }
 
-// skip handles a delivery that cannot be sent because its conversion failed with err, the link has
-// no credit, or the message exceeds the link's max-message-size.
-func (k *consumer) skip(from *converter.Delivery, size int, err error) {
-	switch d := k.track(from); {
-	case err != nil:
-		d.apply(codec.State{Outcome: codec.Rejected, Error: codec.Errorf(codec.DecodeError,
-			"the body cannot be converted for an AMQP consumer: %v", err)}, nil)
-		k.grant()
-	case k.credit == 0:
+// skip handles a delivery that cannot be sent because its conversion failed with err, or the link
+// has no credit.
+func (k *consumer) skip(from *converter.Delivery, err error) {
+	d := k.track(from, 0)
+	if err == nil {
 		d.giveBack(false, nil)
-	default:
-		d.giveBack(false, nil)
-		k.fail(codec.Errorf(codec.MessageSizeExceeded, "message %.100s has %d bytes, and the link's"+
-			" max-message-size is %d", from.Message.ID, size, k.maxMessageSize))
+		return
 	}
+	d.apply(codec.State{Outcome: codec.Rejected, Error: codec.Errorf(codec.DecodeError,
+		"the body cannot be converted for an AMQP consumer: %v", err)}, nil)
+	k.grant()
 }
 
 // Notify implements converter.Protocol.

@@ -117,6 +117,7 @@ func (l *link) fail(err error) {
 }
 
 func (l *link) detachedByClient(p *codec.Detach) {
+	l.s.withholdOversized(p.Error, l)
 	l.detachReceived = true
 	delete(l.s.links, l.peerHandle)
 	l.s.c.links--

@@ -258,16 +258,6 @@ func TestAMessageThatWaitsForTheWindowReturnsUncounted(t *testing.T) {
 	}
 }
 
-func TestAMessageAboveTheReceiversLimitStaysInItsQueue(t *testing.T) {
-	b := start(t, "", "")
-	publish(t, b, "q", "too long")
-	p, a := connect(t, b), source("q")
-	a.MaxMessageSize = 10
-	p.receiver(a, 1)
-	p.wantError(expect[*codec.Detach](p).Error, codec.MessageSizeExceeded, "max-message-size is 10")
-	holds(t, b, "q", "too long")
-}
-
 func TestFlowControlWithholdsCredit(t *testing.T) {
 	b := start(t, "?transport.producerCredit=4", `<destinationPolicy><policyMap><policyEntries>
 		<policyEntry queue=">" memoryLimit="100kb"><pendingQueuePolicy><vmQueueCursor/>

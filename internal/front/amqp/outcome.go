@@ -22,6 +22,7 @@ type delivery struct {
 	to        *consumer
 	id        uint32
 	published *message.Message // set only for a non-durable topic message; see maxKeptBytes
+	oversize  uint64           // its size if that exceeds the link's max-message-size, else 0
 
 	// While it is part of a transaction:
 	tx      *transaction
@@ -29,8 +30,8 @@ type delivery struct {
 	settled bool // by the client
 }
 
-func (k *consumer) track(from *converter.Delivery) *delivery {
-	d := &delivery{Receipt: from.Receipt(), to: k}
+func (k *consumer) track(from *converter.Delivery, oversize uint64) *delivery {
+	d := &delivery{Receipt: from.Receipt(), to: k, oversize: oversize}
 	k.unsettled++
 	if from.From.IsTopic() && k.info.SubscriptionName == "" {
 		d.published = from.Message

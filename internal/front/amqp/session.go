@@ -72,7 +72,8 @@ func (c *connection) begin(peerNumber uint16, p *codec.Begin) error {
 
 // execute handles a frame. An error closes the connection.
 func (s *amqpSession) execute(body codec.Performative) error {
-	if _, isEnd := body.(*codec.End); isEnd {
+	if end, isEnd := body.(*codec.End); isEnd {
+		s.withholdOversized(end.Error, nil)
 		s.endReceived = true
 		delete(s.c.sessions, s.peerNumber)
 		s.freeChannel()

@@ -198,6 +198,7 @@ func (r *reader) connect(f *fields) message.Command {
 		p.session.Expiry = sessions.Never
 	}
 	p.clientID = f.text()
+	p.session.LacksExpiry = v == v5 && !p.session.CleanStart && !props.has(sessionExpiry)
 	if flags&willFlag != 0 {
 		r.will(p, flags, f)
 	}

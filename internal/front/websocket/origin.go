@@ -3,7 +3,10 @@ package websocket
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"net/url"
+	"os"
+	"slices"
 	"strings"
 
 	"hopwire/internal/base/advice"
@@ -70,25 +73,55 @@ func (p origin) matches(site origin) bool {
 		(p.host == site.host || below && strings.HasSuffix(site.host, domain))
 }
 
-// check returns why a request with these Origin and Host headers is refused, or nil.
-//
-// Without the option every page may connect, as in ActiveMQ: it still needs a password. But a
-// browser presents its client certificate for any page, so such a request must come from the
-// broker's own host.
-func (o Origins) check(header, host string, hasCertificate bool) error {
-	if header == "" || o.all || o.listed == nil && !hasCertificate { // no header: not a browser
-		return nil
+// request is what an upgrade request says about the page that has made it.
+type request struct {
+	origin, host   string // the headers
+	isLocal        bool   // the client is on the broker's machine
+	hasCertificate bool
+}
+
+// check decides about a request. An error refuses it. A foreign page may connect, but its login
+// must have a password that the broker checks.
+func (o Origins) check(r request) (isForeign bool, err error) {
+	if r.origin == "" || o.all { // without the header it is no browser
+		return false, nil
 	}
-	if site, ok := parseOrigin(header); ok && site.scheme != "" {
-		for _, p := range o.listed {
-			if p.matches(site) {
-				return nil
-			}
-		}
-		if own, ok := parseOrigin(host); ok && o.listed == nil && own.host == site.host {
-			return nil
-		}
+	site, isSite := parseOrigin(r.origin)
+	isSite = isSite && r.origin != "null" // that of a local file or a sandbox
+	isListed := slices.ContainsFunc(o.listed, func(p origin) bool { return p.matches(site) })
+	switch {
+	case isSite && isListed:
+		return false, nil
+	case o.listed != nil:
+	case isSite && (isLoopback(site.host) || r.isOwn(site)):
+		return false, nil
+	case !r.hasCertificate: // a browser presents its certificate for any page
+		return true, nil
 	}
-	return fmt.Errorf("pages of %.80q may not connect; if they should, add that site to the"+
-		" connector's option %s", header, originsOption)
+	return false, fmt.Errorf("pages of %.80q may not connect; if they should, add that site to the"+
+		" connector's option %s", r.origin, originsOption)
+}
+
+// isOwn reports whether a site is on the host that the client has dialled. Client libraries such as
+// Paho send that as their origin.
+func (r request) isOwn(site origin) bool {
+	dialled, ok := parseOrigin(r.host)
+	if !ok || dialled.host != site.host {
+		return false
+	}
+	// Any site can point its own name at 127.0.0.1, and then seems to be the broker's host.
+	_, err := netip.ParseAddr(site.host)
+	return !r.isLocal || err == nil || isMachineName(site.host)
+}
+
+func isLoopback(host string) bool {
+	address, err := netip.ParseAddr(host)
+	return (err == nil && address.IsLoopback()) || host == "localhost" ||
+		strings.HasSuffix(host, ".localhost")
+}
+
+func isMachineName(host string) bool {
+	name, _ := os.Hostname()
+	short, _, _ := strings.Cut(name, ".")
+	return strings.EqualFold(host, name) || strings.EqualFold(host, short)
 }

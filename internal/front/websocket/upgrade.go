@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	ws "github.com/coder/websocket"
@@ -48,7 +49,10 @@ func (s *server) upgrade(c *transport.Conn) (*transport.Conn, front.Choice, erro
 		w.answer(r)
 		return nil, front.Choice{}, io.EOF
 	}
-	err = s.origins.check(r.Header.Get("Origin"), r.Host, len(c.PeerCertificates()) > 0)
+	client, _ := netip.ParseAddrPort(c.RemoteAddr().String())
+	page := request{origin: r.Header.Get("Origin"), host: r.Host,
+		isLocal: client.Addr().IsLoopback(), hasCertificate: len(c.PeerCertificates()) > 0}
+	isForeign, err := s.origins.check(page)
 	if err != nil {
 		return w.refuse(http.StatusForbidden, err)
 	}
@@ -62,8 +66,12 @@ func (s *server) upgrade(c *transport.Conn) (*transport.Conn, front.Choice, erro
 		return nil, front.Choice{}, fmt.Errorf("%.200w", err)
 	}
 	upgraded.SetReadLimit(-1) // messages are read in parts, and the protocol limits its frames
+	choice := s.choices[i]
+	if isForeign {
+		choice.ForeignPage = fmt.Sprintf("%.80q", page.origin)
+	}
 	return c.Carry(&conn{Conn: c, ws: upgraded, socket: w.socket, in: w.in,
-		framing: s.served[i].Framing}), s.choices[i], nil
+		framing: s.served[i].Framing}), choice, nil
 }
 
 // response is the http.ResponseWriter for the only request of a connection.

@@ -41,16 +41,18 @@ func openListeners(b *config.Broker) (out []Finding) {
 	return out
 }
 
+const originsOption = "websocket.allowedOrigins"
+
 // openWebSocket finds a WebSocket on loopback that any web site can use through a local browser.
 func openWebSocket(t *config.Transport) []Finding {
-	if !strings.Contains(t.URI.Scheme, "ws") || slices.ContainsFunc(t.URI.Options,
-		func(o config.Option) bool { return strings.HasSuffix(o.Name, "websocket.allowedOrigins") }) {
+	sites, _ := optionOf(t, originsOption)
+	if !slices.Contains(strings.Split(strings.ReplaceAll(sites, " ", ""), ","), "*") {
 		return nil
 	}
-	return []Finding{{Level: Risk, Rule: OpenWebSocket, Pos: t.Pos,
+	return []Finding{{Level: Risk, Rule: OpenWebSocket, Pos: t.Pos, StrictOnly: true,
 		Text:        "connector " + t.Name + " accepts every web site and there is no authentication",
 		Consequence: "any page in a browser on this machine can send, consume and delete messages",
-		Fix:         "list your sites in the uri's option websocket.allowedOrigins"}}
+		Fix:         "replace * with your sites in the uri's option " + originsOption}}
 }
 
 // UnsupportedDiscovery finds connectors that would link brokers in ActiveMQ and do not here.

@@ -64,6 +64,8 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 		r.checkDevices(nil)
 	}
 	r.checkClients()
+	r.noteSessionExpiry()
+	r.noteForeignPages()
 	r.noteMixedNetwork()
 	r.noteSharedIDs()
 	r.noteMapping()

@@ -26,7 +26,8 @@ type Device struct {
 	streak  takeoverStreak
 	probe   *probe // tests whether the current connection is alive; may be nil
 	// twin is the broker of another device with this client id, or "" if none is known.
-	twin message.BrokerID
+	twin        message.BrokerID
+	lacksExpiry bool // of the latest Request
 }
 
 // Expiry returns for how many seconds the session outlives its connection.

@@ -16,7 +16,8 @@ type Devices struct {
 	// MemberAdopted is notified of each shared subscription of an adopted session.
 	MemberAdopted core.Listeners[*Subscription]
 
-	wills wills
+	wills  wills
+	unkept unkeptSessions
 }
 
 // NewDevices creates an empty table.
@@ -63,6 +64,8 @@ type Request struct {
 	CleanStart bool
 	Expiry     uint32 // seconds, or Never
 	Will       *Will  // may be nil
+	// LacksExpiry means that an MQTT 5 client asks for no clean start, and sends no expiry interval.
+	LacksExpiry bool
 	Front
 }
 
@@ -111,6 +114,10 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 		}
 		s = asDevice(t.create(c.ClientID))
 	}
+	if r.LacksExpiry && !present && t.unkept.take(c.ClientID) {
+		t.reportUnkept(c)
+	}
+	s.lacksExpiry = r.LacksExpiry
 	s.conn = c
 	s.front = r.Front
 	s.perms = c.Permissions
@@ -133,6 +140,9 @@ func (t *Devices) connectionClosed(c *conn.Conn) {
 	s := t.byClientID[c.ClientID]
 	if s == nil || s.conn != c {
 		return
+	}
+	if asDevice(s).lacksExpiry && len(s.subscriptions) > 0 {
+		t.unkept.add(c.ClientID)
 	}
 	s.front.Detached()
 	s.conn = nil
