@@ -77,10 +77,13 @@ func TestAClientWhoseSendIsBlockedStillGetsMessages(t *testing.T) {
 		memoryLimit="50kb"><pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>
 		</policyEntries></policyMap></destinationPolicy>`)
 	p := connect(t, b, "1.2")
-	large := strings.Repeat("x", 80_000)
+	large := strings.Repeat("x", 2<<20) // more than the page that a ready consumer may always have
 	p.do("SEND|persistent:false|destination:/queue/q||" + large + "@")
-	p.send("SEND|persistent:false|destination:/queue/q|receipt:blocked||small@",
-		"SUBSCRIBE|id:1|destination:/queue/q|ack:client||@")
+	p.send("SEND|persistent:false|destination:/queue/q|receipt:blocked||small@")
+	p.do("SUBSCRIBE|id:2|destination:/topic/t||@") // its receipt shows that the send is blocked
+	connect(t, b, "1.2").fill("/topic/t", "other")
+	p.messages("other")
+	p.send("SUBSCRIBE|id:1|destination:/queue/q|ack:client|activemq.prefetchSize:1||@")
 	p.send("ACK|id:" + p.messages(large)[0].header("ack") + "||@")
 	p.expect("RECEIPT", "receipt-id:blocked")
 	p.messages("small")
