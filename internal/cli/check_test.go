@@ -128,7 +128,7 @@ func TestCheckMentionsActiveMQMappingWhereItIsUnsetAndHasAnEffect(t *testing.T) 
 func TestCheckSaysThatActiveMQUnsubscribeHasNoEffect(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"true", "false"} {
-		expect(t, exitDone, `activeMQUnsubscribe[^\n]* no effect`, "check", "--all",
+		expect(t, exitDone, `activeMQUnsubscribe.* no effect`, "check", "--all",
 			simFile(t, "m.xml", `<broker persistent="false"><transportConnectors><transportConnector
 			uri="stomp://127.0.0.1:0?transport.activeMQUnsubscribe=`+value+`"/>
 			</transportConnectors></broker>`))

@@ -206,8 +206,8 @@ var protocolOptions = map[string][]Attribute{
 			"STOMP: a client is disconnected after twice its heart-beat interval, times this"),
 		attr("maxDataLength", Size, "104857600", Supported, "STOMP: overrides wireFormat.maxDataLength").
 			from(1).lenient(),
-		attr("activeMQUnsubscribe", Bool, "", NoEffect,
-			"STOMP: an UNSUBSCRIBE never deletes an open durable subscription").own(),
+		missing("activeMQUnsubscribe", Bool, "", harmless("it has no effect, because a STOMP "+
+			"UNSUBSCRIBE never deletes an open durable subscription")),
 	},
 	"mqtt": {
 		attr("defaultKeepAlive", Millis, "0", Supported,

@@ -49,6 +49,7 @@ func (k *consumer) open(a *codec.Attach) error {
 		return err
 	}
 	k.presettled, k.maxMessageSize = a.SenderMode == codec.Settled, a.MaxMessageSize
+	k.answer.MaxMessageSize = a.MaxMessageSize // go-amqp drops its limit if the answer has none
 	source.DefaultOutcome = defaultOutcome
 	source.Outcomes = []string{codec.Accepted.Symbol(), codec.Rejected.Symbol(),
 		codec.Released.Symbol(), codec.Modified.Symbol()}
