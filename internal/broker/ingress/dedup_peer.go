@@ -224,7 +224,7 @@ func (in *Ingress) Known(peer message.BrokerID, keys []network.InDoubtKey,
 	answer := func() {
 		known := make([]bool, len(keys))
 		for i, k := range keys {
-			known[i] = in.recordState(k) == audit.Durable
+			known[i] = in.recordState(k) == audit.Durable || in.endedTemps.has(peer, k)
 		}
 		done(known, !in.peers.HasReceivedFrom(peer) || slices.ContainsFunc(keys, in.mayHaveLostReply))
 	}

@@ -133,14 +133,15 @@ type Ingress struct {
 	senders      map[*conn.Conn]*Sender // those that have producers
 	state        dest.Attachment[destState]
 
-	flow      flowState
-	loading   []*dest.Destination // whose duplicate-detection records are being read
-	resenders resenders
-	ids       allIDs
-	resending []*Sender // whose sends wait for the neighbours' answers
-	starting  starting
-	replies   replies
-	skews     map[message.Destination]*Skew
+	flow       flowState
+	loading    []*dest.Destination // whose duplicate-detection records are being read
+	resenders  resenders
+	ids        allIDs
+	resending  []*Sender // whose sends wait for the neighbours' answers
+	starting   starting
+	replies    replies
+	endedTemps endedTemps
+	skews      map[message.Destination]*Skew
 }
 
 // destState is this package's state for one destination.
@@ -160,9 +161,11 @@ func New(d Deps, c Config) *Ingress {
 	in := &Ingress{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, access: d.Access, senders: map[*conn.Conn]*Sender{},
 		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{},
-		replies: newReplies(d.Peers.Count() > 0), skews: map[message.Destination]*Skew{}}
+		replies: newReplies(d.Peers.Count() > 0), skews: map[message.Destination]*Skew{},
+		endedTemps: endedTemps{}}
 	d.Dests.Events.Removed.Add(in.forgetResenders)
 	d.Dests.Events.Removed.Add(in.forgetAllIDs)
+	d.Dests.Events.Removed.Add(in.keepRepliesOf)
 	return in
 }
 
