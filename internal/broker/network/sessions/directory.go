@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 
@@ -581,15 +582,19 @@ func (d *directory) absentListings(clientID, login string) (all []*listing) {
 }
 
 // lostRelayWithin reports whether a neighbour that passes messages on has gone away within a time,
-// and is not retired.
+// and may return. A long absence does not count as retirement, because it proves nothing.
 func (d *directory) lostRelayWithin(age time.Duration) bool {
 	since := d.t.rt.Wall() - age.Milliseconds()
 	for id, p := range d.peers {
-		if p.Relays && p.Lost != 0 && p.Lost >= since && d.t.network.IsKnown(id) {
+		if p.Relays && p.Lost != 0 && p.Lost >= since && d.mayReturn(id) {
 			return true
 		}
 	}
 	return false
+}
+
+func (d *directory) mayReturn(peer message.BrokerID) bool {
+	return d.t.network.IsKnown(peer) || d.t.network.Directory().Peer(peer).Cause == network.LongAway
 }
 
 // latest returns the listing of a session's latest subscription to a topic, or nil.
