@@ -557,7 +557,7 @@ func (n *Node) level() int {
 	if n.cfg.ActiveMQ {
 		return 0
 	}
-	return cmp.Or(n.cfg.Level, network.OldestLevel)
+	return cmp.Or(n.cfg.Level, network.AnyBrokerLevel)
 }
 
 // IsPlain reports whether the broker is a Hopwire with a store, in which no setting keeps a

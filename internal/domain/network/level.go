@@ -6,6 +6,10 @@ import "hopwire/internal/domain/message"
 // to ActiveMQ has level 0, and wire.Level is the level of this release.
 const OldestLevel = 7
 
+// AnyBrokerLevel is the protocol level from which brokers serve a client that may use any of them,
+// even without roamingClients. docs/contributing/bridge-protocol.md lists what it adds.
+const AnyBrokerLevel = 8
+
 // CheckLevel returns an error if a peer is a Hopwire broker below OldestLevel. Such a peer must not
 // be treated as ActiveMQ: it has read this broker's level, and would wait for answers about its
 // messages in doubt until it delivers them a second time.

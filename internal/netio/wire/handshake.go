@@ -17,7 +17,7 @@ import (
 
 // Level is the version of the HopwireLink extensions that this code supports. A bridge refuses a
 // peer below network.OldestLevel.
-const Level = 7
+const Level = 8
 
 // Handshake properties by which Hopwire brokers recognise each other, detect that a peer has
 // restarted, and compare their clocks.

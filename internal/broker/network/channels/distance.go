@@ -69,8 +69,12 @@ type search struct {
 
 // Distances knows the connectors of the network that do not route.
 type Distances struct {
-	// Changed is notified soon after the result of Hops or Link.Reaches may have changed.
+	// Changed is notified soon after the result of Hops or Link.LeadsToSpoke may have changed.
 	Changed core.Listeners[struct{}]
+	// Answered is notified of a queue for which Link.Reaches should be called again.
+	Answered core.Listeners[message.Destination]
+	// HasMessages reports whether a queue of this broker has messages. Set it before a link opens.
+	HasMessages func(queue message.Destination) bool
 
 	t        *Table
 	version  int64
@@ -84,14 +88,16 @@ type Distances struct {
 	readers map[*Link]bool // their peers have asked
 	cache   map[search]map[message.BrokerID]int
 
-	sources     []*Link // the links on which messages arrive, or have arrived; see reach.go
+	sources     []*Link                  // the links on which messages arrive, or have arrived; see reach.go
+	queries     map[string]*queueQueries // by the name of the queue; see reach_standing.go
+	isSweepDue  bool
 	isReviewDue bool
 	hasChanged  bool // the next review notifies Changed
 }
 
 func newDistances(t *Table) *Distances {
 	d := &Distances{t: t, byBroker: map[message.BrokerID][]*connector{}, readers: map[*Link]bool{},
-		cache: map[search]map[message.BrokerID]int{}}
+		cache: map[search]map[message.BrokerID]int{}, queries: map[string]*queueQueries{}}
 	t.Handle(askConnectorsCommand, d.onAsk)
 	t.Handle(connectorCommand, d.onConnector)
 	t.Opened.Add(d.onOpened)

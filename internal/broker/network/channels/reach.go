@@ -2,6 +2,7 @@ package channels
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -17,24 +18,22 @@ import (
 // That broker judges its own side of each link that leads to it. It then asks the sender on that
 // link, which does the same, until a query arrives at the origin or has used up the TTLs.
 //
-// A query stands for as long as its link is open. It counts as denied until it is answered, and it
-// is answered again whenever the result changes. Nothing is repeated, and nothing is sent before a
-// message needs it. As with the distances, a link that has closed still counts.
+// A query stands for as long as it is needed (reach_standing.go). It counts as denied until it is
+// answered, and it is answered again whenever the result changes. Nothing is sent before a message
+// needs it. As with the distances, a link that has closed still counts.
 
 // The kinds of command.
 const (
-	askReachCommand = "reach?" // has a reachQuery
-	reachCommand    = "reach"  // has a reachAnswer
+	askReachCommand = "reach?"    // has a reachQuery
+	reachCommand    = "reach"     // has a reachAnswer
+	endReachCommand = "reach-end" // has a reachQuery that the sender no longer needs
 	// carriesCommand says whether only the link's lists keep a queue's messages on the sender. The
 	// receiver can then answer for the sender while that is away.
 	carriesCommand = "carries-all"
 )
 
 const (
-	// maxStandingBytes limits the standing queries of a link, to some 20,000. At the limit both ends
-	// forget them all, and those that are still needed are asked again.
-	maxStandingBytes = 2 << 20
-	maxReachBytes    = 64 << 10 // of one query
+	maxReachBytes = 64 << 10 // of one query
 	// roleWait is how long the peer of a one-way link is given to say on a link of its own that it is
 	// a spoke. The wait only spares a spoke the carriesCommand.
 	roleWait     = 5 * time.Second
@@ -95,10 +94,7 @@ func (q reachQuery) before(link *network.LinkTerms) (next reachQuery, ok bool) {
 
 // linkReach is the part of a Link that belongs to this file.
 type linkReach struct {
-	asked    map[reachQuery]bool // this broker's queries, with the peer's answers
-	answered []reachAnswer       // the peer's queries, with this broker's answers
-	// The sizes of those queries; see maxStandingBytes.
-	askedBytes, answeredBytes int
+	standingQueries
 	// peerIsSpoke is what the peer has said on this link; see Link.NotePeerRole. knowsRole means that
 	// it has said its role, or has had the time to say it on another link.
 	peerIsSpoke, knowsRole bool
@@ -126,6 +122,7 @@ func (l *Link) LeadsToSpoke() bool {
 func (d *Distances) handleReach() {
 	d.t.Handle(askReachCommand, d.onReachQuery)
 	d.t.Handle(reachCommand, d.onReachAnswer)
+	d.t.Handle(endReachCommand, d.onReachEnd)
 	d.t.Handle(carriesCommand, func(l *Link, body string) bool {
 		l.reach.peerCarriesAll = body == "true"
 		return true
@@ -158,8 +155,10 @@ func (d *Distances) keepSource(l *Link) {
 		d.sources[i] = &Link{Permissions: l.Permissions, table: d.t,
 			Channel: &network.Channel{Peer: l.Peer, PeerName: l.PeerName, Terms: l.Terms, Receives: true,
 				Closed: true},
-			reach: linkReach{asked: l.reach.asked, peerCarriesAll: l.reach.peerCarriesAll}}
+			reach: linkReach{standingQueries: standingQueries{asked: l.reach.asked},
+				peerCarriesAll: l.reach.peerCarriesAll}}
 	}
+	d.dropQueriesOf(l)
 	// The peer's other links no longer count as leading to a spoke.
 	d.hasChanged = d.hasChanged || (l.reach.peerIsSpoke && len(d.t.byPeer[l.Peer]) > 0)
 	d.Review()
@@ -167,80 +166,24 @@ func (d *Distances) keepSource(l *Link) {
 
 // Reaches reports whether the TTLs, lists and permissions let an origin's messages of a queue reach
 // the consumers on the link's peer. It is false until the peer has answered, which notifies
-// Distances.Changed.
+// Distances.Answered.
 func (l *Link) Reaches(origin Origin, queue message.Destination) bool {
 	return l.askReach(firstQuery(origin, queue))
 }
 
 // MayReach is Reaches without a query. It is true if the peer has not been asked yet.
 func (l *Link) MayReach(origin Origin, queue message.Destination) bool {
-	isReached, isAsked := l.reach.asked[firstQuery(origin, queue)]
-	return isReached || !isAsked
+	asked := l.reach.asked[firstQuery(origin, queue)]
+	return asked == nil || asked.isReached
 }
 
 func firstQuery(origin Origin, queue message.Destination) reachQuery {
 	return reachQuery{Origin: origin, Queue: queue.Name, MaxHops: maxReachHops}
 }
 
-// askReach returns the peer's answer so far. It sends the query if that is new and the link open.
-func (l *Link) askReach(q reachQuery) bool {
-	r := &l.reach
-	isReached, isAsked := r.asked[q]
-	if isAsked || l.Closed {
-		return isReached
-	}
-	body, _ := json.Marshal(q) // It cannot fail for these types.
-	if len(body) > maxReachBytes {
-		return false
-	}
-	if r.asked == nil || r.askedBytes > maxStandingBytes {
-		r.asked = map[reachQuery]bool{}
-		r.askedBytes = 0
-	}
-	r.askedBytes += len(body)
-	r.asked[q] = false
-	l.Send(askReachCommand, string(body))
-	return false
-}
-
-func (d *Distances) onReachQuery(l *Link, body string) (valid bool) {
-	var q reachQuery
-	if len(body) > maxReachBytes || json.Unmarshal([]byte(body), &q) != nil {
-		return false
-	}
-	if q.MaxHops > maxReachHops || q.Distance < 0 || q.Distance > maxReachHops {
-		return false
-	}
-	if q.Origin.Name != "" && l.Trusted && !q.IsUnproven {
-		d.t.directory.NoteFormer(q.Origin.ID, q.Origin.Name)
-	}
-	r := &l.reach
-	if r.answeredBytes > maxStandingBytes {
-		r.answered = nil
-		r.answeredBytes = 0
-	}
-	r.answeredBytes += len(body)
-	r.answered = append(r.answered, reachAnswer{Query: q})
-	d.answer(l, &r.answered[len(r.answered)-1])
-	return true
-}
-
-func (d *Distances) onReachAnswer(l *Link, body string) (valid bool) {
-	var a reachAnswer
-	if json.Unmarshal([]byte(body), &a) != nil {
-		return false
-	}
-	if _, isAsked := l.reach.asked[a.Query]; isAsked {
-		l.reach.asked[a.Query] = a.IsReached
-	}
-	d.hasChanged = true // If the query has been forgotten, the messages must cause it again.
-	d.Review()
-	return true
-}
-
 // answer sends the result of a peer's query, if that has changed.
-func (d *Distances) answer(l *Link, a *reachAnswer) {
-	q := a.Query
+func (d *Distances) answer(a *peerQuery) {
+	l, q := a.link, a.Query
 	q.IsUnproven = q.IsUnproven || !l.Trusted
 	// A peer learns nothing about a queue whose messages may not cross its link.
 	mayCross := l.accepts(q.queue())
@@ -249,7 +192,7 @@ func (d *Distances) answer(l *Link, a *reachAnswer) {
 	}
 	if isReached := mayCross && d.isReached(q, l); isReached != a.IsReached {
 		a.IsReached = isReached
-		body, _ := json.Marshal(a) // It cannot fail for these types.
+		body, _ := json.Marshal(a.reachAnswer) // It cannot fail for these types.
 		l.Send(reachCommand, string(body))
 	}
 }
@@ -303,9 +246,9 @@ func (d *Distances) Review() {
 		d.isReviewDue = false
 		for _, l := range d.t.all {
 			d.announceCarriage(l)
-			for i := range l.reach.answered {
-				d.answer(l, &l.reach.answered[i])
-			}
+		}
+		for _, queue := range slices.Sorted(maps.Keys(d.queries)) {
+			d.answerAbout(queue)
 		}
 		if d.hasChanged {
 			d.hasChanged = false

@@ -111,3 +111,20 @@ func (p *Peering) distancesChanged(struct{}) {
 		p.Wake(n.sub.Info.ID)
 	}
 }
+
+// reachAnswered offers a queue's messages to the bridges again, after an answer about their reach.
+func (p *Peering) reachAnswered(queue message.Destination) {
+	if !p.hasMessages(queue) {
+		return
+	}
+	for _, c := range p.dests.Find(queue).Queue.Cursors() {
+		if c.Network {
+			c.Rescan()
+		}
+	}
+}
+
+func (p *Peering) hasMessages(queue message.Destination) bool {
+	d := p.dests.Find(queue)
+	return d != nil && d.Queue.Len() > 0
+}

@@ -142,6 +142,8 @@ func New(d Deps, c Config) *Peering {
 	p.createParts(d)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Channels.Distances.Changed.Add(p.distancesChanged)
+	d.Channels.Distances.Answered.Add(p.reachAnswered)
+	d.Channels.Distances.HasMessages = p.hasMessages
 	return p
 }
 
