@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 func (w *world) demands(want ...string) {

@@ -159,7 +159,7 @@ func TestTheSeenFlagIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
 }
 
 func TestMessagesInDoubtAreReleasedWhenThePeerStaysDown(t *testing.T) {
-	w := newWorld(t, nil)
+	w := newWorld(t, func(o *options.Options) { o.InDoubtTimeout = 5 * time.Minute })
 	w.connect(Hello{HopwireLevel: network.OldestLevel})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
@@ -299,7 +299,7 @@ func TestAPeerThatRefusesTheLoginTookNothing(t *testing.T) {
 }
 
 func TestARefusedLoginDoesNotEndAPeerOutage(t *testing.T) {
-	w := newWorld(t, nil)
+	w := newWorld(t, func(o *options.Options) { o.InDoubtTimeout = 5 * time.Minute })
 	w.lose()
 	for w.env.Now < 2*w.c.opts.InDoubtTimeout {
 		w.env.advance(w.waitOf())
@@ -396,7 +396,8 @@ func TestAnInboundPeerNeverReplacesAnother(t *testing.T) {
 	w := newWorld(t, nil)
 	shop := func(id message.BrokerID, remote string) *Acceptor {
 		a, err := w.manager.Accept(&fakeLink{}, Hello{Remote: remote, HopwireLevel: network.OldestLevel},
-			&message.BrokerInfo{ID: id, Name: "localhost", NetworkProperties: "name=NC\n"})
+			&message.BrokerInfo{ID: id, Name: "localhost",
+				NetworkProperties: "name=NC\ninDoubtTimeout=300000\n"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -456,7 +457,7 @@ func TestAfterARestartTheLongestKnownInDoubtTimeoutApplies(t *testing.T) {
 		connectors []time.Duration
 		told, want time.Duration // 0 means for ever
 	}{
-		{nil, 0, options.DefaultInDoubtTimeout},
+		{nil, 0, network.UnretirableTimeout}, // the table of peers lacks this peer
 		{nil, time.Second, time.Second},
 		{nil, options.NeverTimeout, 0},
 		{[]time.Duration{time.Minute}, 0, time.Minute},

@@ -48,9 +48,18 @@ func (o *outages) LinkEnded(s *session.Session, fresh bool) {
 			x.run = s.Hello().HopwireRun
 		}
 	}
-	x.LinkEnded(o.env.Mono(), s.Address(), s.Options().InDoubtTimeout, fresh)
+	timeout := timeoutFor(s.Options().InDoubtTimeout, s.Hello().HopwireLevel > 0)
+	x.LinkEnded(o.env.Mono(), s.Address(), timeout, fresh)
 	x.name = s.Options().Name
 	o.schedule(s.Peer().ID, x)
+}
+
+// timeoutFor returns how long messages in doubt wait for a peer, given the configured timeout.
+func timeoutFor(timeout time.Duration, canBeRetired bool) time.Duration {
+	if timeout == network.UntilRetired && !canBeRetired {
+		return network.UnretirableTimeout
+	}
+	return timeout
 }
 
 // Generation counts the links that have ended with messages in doubt.
@@ -167,10 +176,11 @@ func (m *Manager) WatchInDoubt(peer message.BrokerID, stored time.Duration) {
 	for _, c := range m.connectors {
 		stored = network.LongerTimeout(stored, c.opts.InDoubtTimeout)
 	}
-	stored = cmp.Or(stored, options.DefaultInDoubtTimeout)
+	p := m.local.KnownPeer(peer)
+	stored = timeoutFor(cmp.Or(stored, options.DefaultInDoubtTimeout), p.State != network.PeerUnknown)
 	x.Timeout = network.LongerTimeout(x.Timeout, stored)
 	m.outages.schedule(peer, x)
-	if p := m.local.KnownPeer(peer); p.State == network.PeerRetired {
+	if p.State == network.PeerRetired {
 		m.outages.peerRetired(p, m.roaming)
 	}
 }

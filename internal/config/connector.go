@@ -89,7 +89,7 @@ type Network struct {
 	ClientIDToken           string
 	AutoStart               bool // false: the connector stays stopped
 
-	InDoubtTimeout time.Duration // -1 ms is no limit
+	InDoubtTimeout time.Duration // 0 if the file sets none; -1 ms for never
 	ForwardAhead   bool
 	FollowDevices  string // auto, true or false
 }

@@ -185,11 +185,12 @@ func TestThePodsServeJMXOnlyIfAsked(t *testing.T) {
 // Kubernetes waits five minutes before it replaces the pod of a failed node.
 func TestMessagesInDoubtOutwaitTheReplacementOfAPod(t *testing.T) {
 	t.Parallel()
-	for set, want := range map[string]string{"mode=mesh": "86400000",
-		"mesh.inDoubtTimeout=null": "86400000", "mesh.inDoubtTimeout=never": "never"} {
+	for set, want := range map[string]string{"mode=mesh": "", "mesh.inDoubtTimeout=null": "",
+		"mesh.inDoubtTimeout=86400000": "86400000", "mesh.inDoubtTimeout=never": "never"} {
 		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
-		if !strings.Contains(file, `inDoubtTimeout="`+want+`"`) {
-			t.Errorf("%s: no inDoubtTimeout of %s in\n%s", set, want, file)
+		_, rest, _ := strings.Cut(file, `inDoubtTimeout="`)
+		if got, _, _ := strings.Cut(rest, `"`); got != want {
+			t.Errorf("%s: inDoubtTimeout is not %q in\n%s", set, want, file)
 		}
 	}
 }

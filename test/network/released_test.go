@@ -115,7 +115,7 @@ var released = []string{
 	`message jobs session=1 cluster=["$share/g/jobs" "ID:a"] target=hopwire:loan:0:0 arrival=0 …`,
 	`message config session=1 cluster=["ID:b"] target=hopwire:successor:#:# arrival=0 …`,
 	`message status session=-3 … arrival=1700000# …ActiveMQ.MQTT.Connection…e105e619926edfcb-…`,
-	"properties …\nhopwireRouted=true\ninDoubtTimeout=300000\n…",
+	"properties …\nhopwireRouted=true\n…",
 }
 
 // sentInEveryCommand plays that script, and returns the commands as released has them.

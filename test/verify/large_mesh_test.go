@@ -36,7 +36,7 @@ func newLargeMesh(t *testing.T, size int) *largeMesh {
 			m.links[peer] = append(m.links[peer], link)
 			o.Connectors = append(o.Connectors, broker.Connector{Name: "to-" + peer.Name(),
 				URI:        "static:(" + link.URL() + ")?initialReconnectDelay=100&maxReconnectDelay=500",
-				Attributes: `duplex="true" routing="true" inDoubtTimeout="86400000"`})
+				Attributes: `duplex="true" routing="true"`})
 		}
 		m.add(o, nil)
 		n := m.nodes[i]

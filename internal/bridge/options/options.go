@@ -106,7 +106,7 @@ type Options struct {
 	ClientIDToken string
 
 	// InDoubtTimeout is how long messages stay in doubt without an answer from a Hopwire peer, or
-	// NeverTimeout. Default 5 min.
+	// NeverTimeout. Default network.UntilRetired.
 	InDoubtTimeout time.Duration
 	// ForwardAhead forwards persistent messages before they are on the local disk. Default false.
 	ForwardAhead bool
@@ -134,7 +134,7 @@ type Options struct {
 const NeverTimeout = network.NoTimeout
 
 // DefaultInDoubtTimeout is the default of Options.InDoubtTimeout.
-const DefaultInDoubtTimeout = 5 * time.Minute
+const DefaultInDoubtTimeout = network.UntilRetired
 
 // Default returns the defaults of a compatibility level: 5 for ActiveMQ up to 5.17, 6 for 5.18 and
 // later.

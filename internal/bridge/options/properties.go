@@ -247,8 +247,11 @@ func (o *Options) Properties(self message.BrokerInfo) string {
 	}
 	topic := o.AdvisoryTopic().Name
 	values["destinationFilter"], _, _ = strings.Cut(topic, ","+network.TempQueueAdvisory)
-	values["inDoubtTimeout"] = "never"
-	if o.InDoubtTimeout != NeverTimeout {
+	switch o.InDoubtTimeout {
+	case DefaultInDoubtTimeout: // the peer applies its own default
+	case NeverTimeout:
+		values["inDoubtTimeout"] = "never"
+	default:
 		values["inDoubtTimeout"] = strconv.FormatInt(o.InDoubtTimeout.Milliseconds(), 10)
 	}
 	if o.Routed {

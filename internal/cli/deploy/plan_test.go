@@ -42,7 +42,7 @@ func TestThePlanNamesEachChangeAndNoSecret(t *testing.T) {
 			" rule for virtual topic VirtualTopic.>"}, // as in ActiveMQ, the list replaces that default,
 		{xml, ":5671", ":5672",
 			"adds transport connector amqp on port 5672; removes transport connector amqp on port 5671"},
-		{xml, "86400000", "1000", "changes network connector mesh"},
+		{xml, `name="mesh"`, `name="mesh" prefetchSize="10"`, "changes network connector mesh"},
 		{xml, "512 mb", "1 gb", "changes memoryUsage from 512.0 MiB to 1.0 GiB"},
 		{xml, `schedulerSupport="true"`, "", "changes schedulerSupport"},
 		{"console-users.properties", "admin: ", "ann: " + secret + ", admin\nadmin: ",

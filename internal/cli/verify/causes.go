@@ -18,7 +18,7 @@ type Cause struct {
 const (
 	setRoaming = `In Hopwire, set roamingClients="true" on each broker. In ActiveMQ, let such a` +
 		" client fail over only between the brokers of one store."
-	outlastOutages = "Between Hopwire brokers, make inDoubtTimeout longer than an outage."
+	outlastOutages = "Between Hopwire brokers, remove inDoubtTimeout."
 )
 
 // The causes that break a promise.

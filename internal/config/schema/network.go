@@ -105,8 +105,9 @@ var connectorAttributes = []Attribute{
 	attr("clientIdToken", Text, "_", Supported, "the separator in the bridge's client ids"),
 	attr("autoStart", Bool, "true", Supported,
 		"if false, the connector waits for hopwire connector start").since(518),
-	attr("inDoubtTimeout", Timeout, "300000", Supported, "how long a message that is in doubt waits "+
-		"for its peer to return. never or -1 means for ever").own(),
+	attr("inDoubtTimeout", Timeout, "", Supported, "how long a message that is in doubt waits for "+
+		"its peer to return. By default it waits until the peer is retired, or returns with a new "+
+		"store. With never or -1, a new store does not end the wait").own(),
 	attr("tokenEndpoint", Text, "", Supported, "the URL at which the bridge gets an OAuth 2 token as "+
 		"its password. Its user and password at the peer are then the client's id and secret").own(),
 	attr("tokenScope", Text, "", Supported, "the scope of the request for a token").own(),

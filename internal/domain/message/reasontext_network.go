@@ -78,9 +78,11 @@ var forwardingReasons = []ReasonText{
 	{RemoteSilent, "the peer is not responding", "check the peer and the network",
 		"The messages wait until the peer responds or the link closes."},
 	{InDoubt, "in doubt: forwarded, but not confirmed by the peer",
-		"restore the bridge so that the peer can confirm them, or wait for inDoubtTimeout",
+		"restore the bridge so that the peer can confirm them; if the peer is gone for good, run" +
+			" hopwire retire PEER",
 		"The link closed while the messages were being forwarded, so the peer may have stored them." +
-			" `inDoubtTimeout` is 5 minutes by default. See [guarantees](../about/guarantees.md)."},
+			" They wait without a time limit, unless `inDoubtTimeout` is set." +
+			" See [guarantees](../about/guarantees.md)."},
 	{TakenBack, "the peer took back a blocked message", "",
 		"A forwarded message was blocked by flow control here until its link closed, the consumers" +
 			" here left, or another consumer had room for it. The peer still has the message and" +

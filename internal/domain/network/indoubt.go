@@ -9,6 +9,15 @@ import (
 // NoTimeout is the in-doubt timeout that keeps messages in doubt until the peer has answered.
 const NoTimeout time.Duration = -1
 
+// UntilRetired is the default in-doubt timeout. Like NoTimeout it sets no time limit, but a broker
+// with a new store that replaces the peer releases the messages. It is stored as a duration, which
+// release 0.9.0 reads with the same effect.
+const UntilRetired = 100 * 365 * 24 * time.Hour
+
+// UnretirableTimeout replaces UntilRetired for a peer that hopwire retire does not know, such as
+// ActiveMQ. Nothing else could end the wait for that peer.
+const UnretirableTimeout = 5 * time.Minute
+
 // SeveralRuns replaces a peer's run id, which identifies one start of its process, if unsettled
 // messages may have been forwarded to more than one run of the peer.
 const SeveralRuns = -1
@@ -52,9 +61,10 @@ func (a *Absence) LinkEnded(now time.Duration, to PeerAddress, timeout time.Dura
 // Restart resets the in-doubt timeout, because the peer has answered or this broker has started.
 func (a *Absence) Restart(now time.Duration) { a.since = now }
 
-// Left returns how much longer the messages in doubt wait. isLimited is false with NoTimeout.
+// Left returns how much longer the messages in doubt wait. isLimited is false if they wait
+// without a time limit.
 func (a *Absence) Left(now time.Duration) (left time.Duration, isLimited bool) {
-	return max(0, a.since+a.Timeout-now), a.Timeout != NoTimeout
+	return max(0, a.since+a.Timeout-now), a.Timeout != NoTimeout && a.Timeout != UntilRetired
 }
 
 // IsReplacedBy reports whether a link to a broker with another id releases the messages in doubt.
@@ -72,8 +82,8 @@ func (a *Absence) IsReplacedBy(link PeerAddress) bool {
 // Replaced only means that another broker has taken the peer's name. That proves that the peer is
 // gone only with roamingClients, under which each name belongs to one broker.
 func (a *Absence) EndsWith(cause RetireCause, roaming bool) bool {
-	isLimited := a.Timeout != 0 && a.Timeout != NoTimeout
-	return cause == Removed || (cause == Replaced && roaming && isLimited)
+	mayBeReplaced := a.Timeout != 0 && a.Timeout != NoTimeout
+	return cause == Removed || (cause == Replaced && roaming && mayBeReplaced)
 }
 
 // Asker is a peer that queries about messages in doubt. Its query also closes the connections to

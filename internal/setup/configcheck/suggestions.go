@@ -58,7 +58,7 @@ var suggestions = []struct {
 		Price:  "the peer confirms each of those messages, which lowers the throughput"},
 		true, anyConnector(func(c *config.Network) bool { return !c.AlwaysSyncSend })},
 	{Suggestion{Setting: "inDoubtTimeout",
-		Edit:   `set inDoubtTimeout="never" on each network connector`,
+		Edit:   `remove inDoubtTimeout from the network connectors`,
 		Effect: "a link that stays broken, for however long, duplicates no message",
 		Price:  "the messages that were crossing the link wait until the peer returns or is retired"},
 		true, anyConnector(func(c *config.Network) bool { return c.InDoubtTimeout > 0 })},

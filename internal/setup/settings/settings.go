@@ -233,7 +233,7 @@ func Connector(n *config.Network, link config.Link, compat int) options.Options 
 	o.MinConnectTime = n.BackOff.MinConnectTime
 	o.MaxReconnectAttempts = n.BackOff.MaxAttempts
 	o.AdvisoryForFailedForward = n.AdvisoryForFailed
-	o.InDoubtTimeout = n.InDoubtTimeout
+	o.InDoubtTimeout = cmp.Or(n.InDoubtTimeout, options.DefaultInDoubtTimeout)
 	if n.InDoubtTimeout < 0 {
 		o.InDoubtTimeout = options.NeverTimeout
 	}

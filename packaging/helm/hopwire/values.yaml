@@ -103,9 +103,9 @@ mesh:
   # A pod whose volume has stalled closes its clients and its links, if another pod is healthy. With
   # false, it only stops being ready.
   leaveOnDiskStall: false
-  # How many milliseconds unconfirmed messages wait for a pod that has vanished, or "never" for no
-  # limit. They are then delivered elsewhere, and twice if that pod had stored them.
-  inDoubtTimeout: 86400000
+  # Unconfirmed messages wait for a pod that has vanished until it returns or is retired. A number
+  # of milliseconds limits that wait, and they are then delivered twice if that pod had stored them.
+  inDoubtTimeout: ""
   storage:
     size: 8Gi
     # The default is the cluster's.

@@ -58,10 +58,10 @@
     </destinationPolicy>
     <networkConnectors>
       {{- if $mesh }}
-      {{- /* An upgrade with --reuse-values may lack the value. */}}
-      {{- $inDoubt := default 86400000 .Values.mesh.inDoubtTimeout }}
       <networkConnector name="mesh" userName="mesh"
-          inDoubtTimeout="{{ ternary $inDoubt (int64 $inDoubt) (kindIs "string" $inDoubt) }}"
+          {{- with .Values.mesh.inDoubtTimeout }}
+          inDoubtTimeout="{{ ternary . (int64 .) (kindIs "string" .) }}"
+          {{- end }}
           password={{ include "hopwire.variable" "HOPWIRE_MESH_PASSWORD" }}
           uri="dns://_mesh._tcp.{{ include "hopwire.podDomain" . }}?transportType={{ $schemes.openwire }}&amp;refreshInterval=2000&amp;maxReconnectDelay=2000"/>
       {{- end }}

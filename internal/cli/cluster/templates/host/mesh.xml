@@ -1,10 +1,7 @@
-    <!--
-      Every host serves clients, and has a bridge to each other host. When a link breaks, the
-      messages that were in it wait a day for its return before they may be delivered twice.
-    -->
+    <!-- Every host serves clients, and has a bridge to each other host. -->
     <networkConnectors>
       <networkConnector name="mesh" uri="static:(${host.peers})" duplex="true" routing="true"
-          userName="bridge" password="${bridge.password}" inDoubtTimeout="86400000"/>
+          userName="bridge" password="${bridge.password}"/>
     </networkConnectors>
 
     <!--
