@@ -48,8 +48,10 @@ func TestQueriesAboutReachEndWithTheirNeed(t *testing.T) {
 			}
 			forEachConsumer("sub b one.%d.> as B%[1]d ack=manual prefetch=2000\nrun 1s")
 			for i := range c.queues {
-				play(fmt.Sprintf("send a one.%d.%d%s as P\nrun 1ms", i/1000, i,
-					strings.Repeat("x", c.padding)))
+				play(fmt.Sprintf("send a one.%d.%d%s as P", i/1000, i, strings.Repeat("x", c.padding)))
+				if i%1000 == 999 {
+					play("run 1s")
+				}
 			}
 			play("run 5s")
 			forEachConsumer("close B%d")
