@@ -2,6 +2,7 @@ package queue
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -23,6 +24,9 @@ func (q *Queue) Check() error {
 		return fmt.Errorf("%s: the held count is %d, but %d entries are held", q.Destination,
 			q.heldCount, out)
 	}
+	if err := q.checkGroups(); err != nil {
+		return err
+	}
 	if err := q.checkEvictable(); err != nil {
 		return err
 	}
@@ -36,6 +40,27 @@ func (q *Queue) Check() error {
 	for _, c := range q.cursors {
 		if err := q.checkCursor(c, now); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkGroups verifies that exactly the groups without a held entry are idle.
+func (q *Queue) checkGroups() error {
+	held := map[string]int{}
+	q.EachHeld(func(e *Entry) {
+		if id := e.Message.GroupID; id != "" {
+			held[q.groups.key(id)]++
+		}
+	})
+	if !maps.Equal(held, q.groups.held) {
+		return fmt.Errorf("%s: the groups' held counts are %v, but %v are held", q.Destination,
+			q.groups.held, held)
+	}
+	for key, x := range q.groups.of {
+		if isIdle := x.inIdle != nil; isIdle != (held[key] == 0) {
+			return fmt.Errorf("%s: group %q has %d held entries, and idle is %t", q.Destination, key,
+				held[key], isIdle)
 		}
 	}
 	return nil

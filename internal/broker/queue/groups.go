@@ -15,17 +15,22 @@ import (
 //
 // A bridge loses a group when it refuses one of its messages. Otherwise a message that may not
 // cross the bridge would wait for as long as the link is up.
+//
+// A bounded cache drops only idle groups, which have no unacknowledged message. Two consumers would
+// otherwise work on one group at the same time. The consumers' prefetches bound the other groups.
 type groups struct {
 	rule policy.Groups
-	of   map[string]*list.Element // by the result of key
-	used *list.List               // of *group, most recently used first
-	lost [listCount]uint64        // lowest refused keys of groups dropped since retryFreedGroups
+	of   map[string]*group // by the result of key
+	held map[string]int    // the number of held entries, by the result of key; no value is 0
+	idle *list.List        // of the *group without a held entry, most recently used first
+	lost [listCount]uint64 // lowest refused keys of groups dropped since retryFreedGroups
 }
 
 type group struct {
 	key     string
 	owner   *Cursor
 	refused [listCount]uint64 // lowest key refused to others because of it, or noKey
+	inIdle  *list.Element     // nil while the group has a held entry
 }
 
 func newGroups(rule policy.Groups) groups {
@@ -47,8 +52,8 @@ func (g *groups) key(id string) string {
 
 // owner returns the owner of a group, or nil.
 func (g *groups) owner(id string) *Cursor {
-	if e := g.of[g.key(id)]; e != nil {
-		return e.Value.(*group).owner
+	if x := g.of[g.key(id)]; x != nil {
+		return x.owner
 	}
 	return nil
 }
@@ -56,33 +61,65 @@ func (g *groups) owner(id string) *Cursor {
 // refused returns the lowest key in the entry's list that was refused because of the entry's group.
 // The group must have an owner.
 func (g *groups) refused(e *Entry) *uint64 {
-	return &g.of[g.key(e.Message.GroupID)].Value.(*group).refused[e.list]
+	return &g.of[g.key(e.Message.GroupID)].refused[e.list]
 }
 
-// assign sets the owner of a group. A bounded cache may drop its least recently used group.
+// assign sets the owner of a group, which is about to take one of the group's entries. A bounded
+// cache may drop the idle groups that were least recently used.
 func (g *groups) assign(id string, c *Cursor) {
 	if g.of == nil { // most queues never have a group
-		g.of, g.used = map[string]*list.Element{}, list.New()
+		g.of = map[string]*group{}
+		g.idle = list.New()
 	}
 	key := g.key(id)
-	if e := g.of[key]; e != nil {
-		g.drop(e)
+	if x := g.of[key]; x != nil {
+		g.drop(x)
 	}
-	g.of[key] = g.used.PushFront(&group{key, c, [listCount]uint64{noKey, noKey}})
+	g.of[key] = &group{key: key, owner: c, refused: [listCount]uint64{noKey, noKey}}
 	c.groups++
 	most := g.rule.CacheSize
 	if g.rule.Kind == policy.GroupsSimple || most < 1 {
 		return
 	}
-	for g.used.Len() > most {
-		g.drop(g.used.Back())
+	for len(g.of) > most && g.idle.Len() > 0 {
+		g.drop(g.idle.Back().Value.(*group))
 	}
 }
 
-func (g *groups) use(id string) { g.used.MoveToFront(g.of[g.key(id)]) }
+// hold counts a held entry of a group.
+func (g *groups) hold(id string) {
+	if g.held == nil {
+		g.held = map[string]int{}
+	}
+	key := g.key(id)
+	g.held[key]++
+	if x := g.of[key]; x != nil {
+		g.endIdle(x)
+	}
+}
 
-func (g *groups) drop(e *list.Element) {
-	x := g.used.Remove(e).(*group)
+// release reverses hold. With its last held entry, a group becomes idle.
+func (g *groups) release(id string) {
+	key := g.key(id)
+	if left := g.held[key] - 1; left > 0 {
+		g.held[key] = left
+		return
+	}
+	delete(g.held, key)
+	if x := g.of[key]; x != nil && x.inIdle == nil {
+		x.inIdle = g.idle.PushFront(x)
+	}
+}
+
+func (g *groups) endIdle(x *group) {
+	if x.inIdle != nil {
+		g.idle.Remove(x.inIdle)
+		x.inIdle = nil
+	}
+}
+
+func (g *groups) drop(x *group) {
+	g.endIdle(x)
 	x.owner.groups--
 	delete(g.of, x.key)
 	for l, key := range x.refused {
@@ -92,22 +129,36 @@ func (g *groups) drop(e *list.Element) {
 
 // close makes a group unowned.
 func (g *groups) close(id string) {
-	if e := g.of[g.key(id)]; e != nil {
-		g.drop(e)
+	if x := g.of[g.key(id)]; x != nil {
+		g.drop(x)
 	}
 }
 
-// closeAllOf makes all groups of a cursor unowned.
+// closeAllOf makes all groups of a cursor unowned. The order in which it drops them has no effect.
 func (g *groups) closeAllOf(c *Cursor) {
-	if g.of == nil {
-		return
-	}
-	for e := g.used.Front(); e != nil && c.groups > 0; {
-		next := e.Next()
-		if e.Value.(*group).owner == c {
-			g.drop(e)
+	for _, x := range g.of {
+		if c.groups == 0 {
+			return
 		}
-		e = next
+		if x.owner == c {
+			g.drop(x)
+		}
+	}
+}
+
+// countHeld counts an entry that has become held.
+func (q *Queue) countHeld(e *Entry) {
+	q.heldCount++
+	if id := e.Message.GroupID; id != "" {
+		q.groups.hold(id)
+	}
+}
+
+// uncountHeld reverses countHeld.
+func (q *Queue) uncountHeld(e *Entry) {
+	q.heldCount--
+	if id := e.Message.GroupID; id != "" {
+		q.groups.release(id)
 	}
 }
 
@@ -186,9 +237,8 @@ func (q *Queue) joinGroup(c *Cursor, e *Entry) {
 	}
 	o := q.groups.owner(m.GroupID)
 	e.GroupFirst = o != c || m.GroupSequence == 1
-	if o == c || c.actsFor(o) && m.GroupSequence != 1 && !o.passed(e) {
-		q.groups.use(m.GroupID)
-	} else {
+	keepsOwner := o == c || (c.actsFor(o) && m.GroupSequence != 1 && !o.passed(e))
+	if !keepsOwner {
 		q.groups.assign(m.GroupID, c)
 	}
 	if m.GroupSequence < 0 {

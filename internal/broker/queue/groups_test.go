@@ -68,6 +68,9 @@ type groupSub struct {
 	room int
 	not  string // what its selector refuses
 	slot *Cursor
+
+	acknowledgesLater bool
+	unacknowledged    []*Entry
 }
 
 func (s *groupSub) Gate(time.Duration) message.Decision {
@@ -91,7 +94,11 @@ func (s *groupSub) Take(c *Entry) bool {
 		first = "!"
 	}
 	s.w.log = append(s.w.log, fmt.Sprintf("%s:%s%s", s.name, c.Message.CorrelationID, first))
-	s.w.h.q.Remove(c)
+	if s.acknowledgesLater {
+		s.unacknowledged = append(s.unacknowledged, c)
+	} else {
+		s.w.h.q.Remove(c)
+	}
 	s.room--
 	return s.room > 0
 }
@@ -225,6 +232,45 @@ func TestOwnersOfGroupsAreRememberedAsThePolicySays(t *testing.T) {
 		w.attach("b", 100, Traits{})
 		w.send("A B C A")
 		w.expect(t, fmt.Sprintf("%+v", c.rule), c.want)
+	}
+}
+
+func TestAGroupWithAnUnacknowledgedMessageKeepsItsOwnerInAFullCache(t *testing.T) {
+	const groups = 1501 // odd, so that the round robin would move every group
+	for _, kind := range []policy.GroupsKind{policy.GroupsCached, policy.GroupsBucket} {
+		rule := policy.NewGroups(kind)
+		w := newGroupWorld(func(e *policy.Entry) { e.Groups = rule })
+		workers := []*groupSub{w.attach("a", 4*groups, Traits{}), w.attach("b", 4*groups, Traits{})}
+		for _, worker := range workers {
+			worker.acknowledgesLater = true
+		}
+		for i := range 2 * groups {
+			w.send(fmt.Sprintf("G%d.", i%groups))
+		}
+		owners, delivered := map[string]*groupSub{}, 0
+		for _, worker := range workers {
+			for _, e := range worker.unacknowledged {
+				id := e.Message.GroupID
+				if owner := owners[id]; owner != nil && owner != worker {
+					t.Fatalf("%+v: both workers hold a message of group %s", rule, id)
+				}
+				owners[id] = worker
+				delivered++
+				w.h.q.Remove(e)
+			}
+		}
+		workers[0].acknowledgesLater = false
+		workers[1].acknowledgesLater = false
+		for i := range groups { // a new group, or a new bucket, makes the cache shrink
+			w.send(fmt.Sprintf("new%d.", i))
+		}
+		if n := len(w.h.q.groups.of); delivered != 2*groups || n > rule.CacheSize {
+			t.Errorf("%+v: %d messages were delivered, and %d groups remain after their acknowledgement",
+				rule, delivered, n)
+		}
+		if err := w.h.q.Check(); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

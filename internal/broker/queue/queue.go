@@ -288,7 +288,7 @@ func (q *Queue) Hold(e *Entry, owner any) {
 
 func (q *Queue) hold(e *Entry, owner any) {
 	e.held, e.Owner = true, owner
-	q.heldCount++
+	q.countHeld(e)
 	switch {
 	case e.list != main: // a returned entry is still in one of the held lists
 	case e.Stored:
@@ -306,7 +306,7 @@ func (q *Queue) AddHeld(m *message.Message, now time.Duration, owner any) *Entry
 
 func (q *Queue) addHeld(e *Entry, owner any) *Entry {
 	e.held, e.Owner = true, owner
-	q.heldCount++
+	q.countHeld(e)
 	q.bandAt(e.Seq).heldStored.add(e.Seq, e)
 	return e
 }
@@ -394,7 +394,7 @@ func (q *Queue) NextPagedOut(seq uint64) (uint64, bool) {
 // Remove deletes a pending or held entry.
 func (q *Queue) Remove(e *Entry) {
 	if e.held {
-		q.heldCount--
+		q.uncountHeld(e)
 		e.held = false
 		if _, claimed := e.Owner.(*Cursor); claimed { // other claims may wait behind it
 			q.wake()
@@ -673,7 +673,7 @@ func (q *Queue) PlaceAll(entries []*Entry) {
 
 // unhold clears the state of an entry that is no longer held.
 func (q *Queue) unhold(e *Entry) {
-	q.heldCount--
+	q.uncountHeld(e)
 	e.Owner, e.Tx, e.InDoubtPeers = nil, nil, nil
 	if e.Redelivery == 0 { // a client that may have seen it would have raised the count
 		e.delivered = false
