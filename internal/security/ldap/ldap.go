@@ -7,6 +7,7 @@
 package ldap
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -41,7 +42,8 @@ type Directory struct {
 	settings
 	tlsConfig   TLSConfig
 	connections chan struct{} // holds one value for each open connection
-	preferred   atomic.Int32  // the server that answered last
+	lookupSRV   srvLookup
+	preferred   atomic.Int32 // the index of the server that answered last, among all located ones
 }
 
 // TLSConfig returns the configuration for one ldaps connection to a host.
@@ -53,7 +55,7 @@ func New(options map[string]string, tlsConfig TLSConfig) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Directory{settings: s, tlsConfig: tlsConfig,
+	return &Directory{settings: s, tlsConfig: tlsConfig, lookupSRV: net.DefaultResolver.LookupSRV,
 		connections: make(chan struct{}, maxConnections)}, nil
 }
 
@@ -76,10 +78,31 @@ func (d *Directory) Login(ctx context.Context, user, password string) ([]string,
 		return nil, &access.Outage{
 			Err: fmt.Errorf("all %d connections to the directory stayed busy", maxConnections)}
 	}
-	c, err := d.connect(ctx)
-	if err != nil {
-		return nil, &access.Outage{Err: err}
+	var outage *access.Outage
+	for left := 1; left > 0 && ctx.Err() == nil; left-- {
+		c, err := d.connect(ctx)
+		if err != nil {
+			return nil, cmp.Or(outage, &access.Outage{Err: err})
+		}
+		groups, err := c.loginWithin(ctx, user, password)
+		if err == nil || isVerdict(err) {
+			return groups, err
+		}
+		d.passOver(c)
+		if outage == nil {
+			left = c.serverCount
+		}
+		// A directory may delay or disconnect only the binds with a wrong password.
+		outage = &access.Outage{Err: err, MayHideGuess: true}
+		if !isUnavailable(err) { // the other servers must not count that wrong password too
+			break
+		}
 	}
+	return nil, cmp.Or(outage, &access.Outage{Err: ctx.Err()})
+}
+
+// loginWithin is login, which it ends with ctx. It closes the connection.
+func (c *connection) loginWithin(ctx context.Context, user, password string) ([]string, error) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.socket.Close() })()
 	groups, err := c.login(user, password)
@@ -87,12 +110,21 @@ func (d *Directory) Login(ctx context.Context, user, password string) ([]string,
 	case err == nil || isVerdict(err):
 		return groups, err
 	case ctx.Err() != nil:
-		err = fmt.Errorf("directory %s did not answer within %v", c.server.address(), loginTimeout)
-	default:
-		err = fmt.Errorf("directory %s: %w", c.server.address(), err)
+		return nil, fmt.Errorf("directory %s did not answer within %v", c.server.address(), loginTimeout)
 	}
-	// A directory may delay or disconnect only the binds with a wrong password.
-	return nil, &access.Outage{Err: err, MayHideGuess: true}
+	return nil, fmt.Errorf("directory %s: %w", c.server.address(), err)
+}
+
+// isUnavailable reports whether a server has said that it cannot serve requests now.
+func isUnavailable(err error) bool {
+	e, hasCode := errors.AsType[*goldap.Error](err)
+	return hasCode &&
+		(e.ResultCode == goldap.LDAPResultBusy || e.ResultCode == goldap.LDAPResultUnavailable)
+}
+
+// passOver makes the next connection begin with the server after that of a connection.
+func (d *Directory) passOver(c *connection) {
+	d.preferred.CompareAndSwap(int32(c.serverIndex), int32((c.serverIndex+1)%c.serverCount))
 }
 
 // isVerdict reports whether an error of connection.login is an answer that the directory would give
@@ -117,25 +149,33 @@ type connection struct {
 	*settings
 	server server
 	socket net.Conn
+	// server is the one with this index among serverCount.
+	serverIndex, serverCount int
 }
 
 // connect tries each server once. It begins with the one that answered last, so that a dead server
 // does not delay every login.
 func (d *Directory) connect(ctx context.Context) (*connection, error) {
 	var failures []string
+	var servers []server
+	for _, s := range d.servers {
+		servers = append(servers, d.locate(ctx, s)...)
+	}
 	first := int(d.preferred.Load())
-	for n := range d.servers {
-		i := (first + n) % len(d.servers)
-		c, err := d.connectTo(ctx, d.servers[i])
+	for n := range servers {
+		i := (first + n) % len(servers)
+		c, err := d.connectTo(ctx, servers[i])
 		if err == nil {
 			d.preferred.Store(int32(i))
+			c.serverIndex = i
+			c.serverCount = len(servers)
 			return c, nil
 		}
-		failures = append(failures, fmt.Sprintf("directory %s: %v", d.servers[i].address(), err))
+		failures = append(failures, fmt.Sprintf("directory %s: %v", servers[i].address(), err))
 		if ctx.Err() != nil {
 			break
 		}
-		d.preferred.Store(int32((i + 1) % len(d.servers)))
+		d.preferred.Store(int32((i + 1) % len(servers)))
 	}
 	return nil, errors.New(strings.Join(failures, ", "))
 }
@@ -155,7 +195,8 @@ func (d *Directory) connectTo(ctx context.Context, s server) (*connection, error
 			return nil, fmt.Errorf("TLS: %w", err)
 		}
 	}
-	c := &connection{goldap.NewConn(stream, s.tls), &d.settings, s, socket}
+	c := &connection{Conn: goldap.NewConn(stream, s.tls), settings: &d.settings, server: s,
+		socket: socket}
 	c.SetTimeout(loginTimeout)
 	c.Start()
 	if d.account != "" {

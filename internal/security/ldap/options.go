@@ -17,6 +17,9 @@ type server struct {
 	host, port string
 	tls        bool
 	root       string // the DN in the URL's path, to which the search bases are relative
+	// domain is set if the URL has no host, and its root ends in dc components. As in Java, the servers
+	// are then those of the domain's SRV records, and host is used only if there are none.
+	domain string
 }
 
 func (s server) address() string { return net.JoinHostPort(s.host, s.port) }
@@ -92,6 +95,9 @@ func parseServers(list, protocol string) (servers []server, err error) {
 			root: strings.TrimPrefix(u.Path, "/")}
 		if u.Scheme == "ldaps" || strings.EqualFold(protocol, "ssl") {
 			s.tls, s.port = true, cmp.Or(u.Port(), "636")
+		}
+		if u.Host == "" {
+			s.domain = domainOf(s.root)
 		}
 		servers = append(servers, s)
 	}

@@ -180,9 +180,7 @@ func (r *Permissions) load(ctx context.Context,
 		err = fmt.Errorf("the searches did not end within %v", timeout)
 	}
 	if err != nil {
-		// The next load begins with another server, if there is one.
-		r.directory.preferred.Store((r.directory.preferred.Load() + 1) %
-			int32(len(r.directory.servers)))
+		r.directory.passOver(c)
 		return nil, nil, fmt.Errorf("directory %s: %w", c.server.address(), err)
 	}
 	return m, l.notes, nil
