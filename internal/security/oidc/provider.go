@@ -48,10 +48,11 @@ type provider struct {
 	mu        sync.Mutex
 	endpoints *endpoints // nil until a discovery has succeeded
 	keys      []jose.JSONWebKey
-	fetched   time.Time     // of keys
-	tried     time.Time     // the end of the last fetch
-	failure   error         // of the last fetch
-	fetching  chan struct{} // closed by the fetch that is planned or running; nil if there is none
+	skipped   map[string]error // why the provider's other keys are not among keys, by their ids
+	fetched   time.Time        // of keys
+	tried     time.Time        // the end of the last fetch
+	failure   error            // of the last fetch
+	fetching  chan struct{}    // closed by the fetch that is planned or running; nil if there is none
 }
 
 // get reads a document of the provider.
@@ -142,7 +143,16 @@ func (p *provider) verify(token *jose.JSONWebSignature) error {
 	case failure != nil:
 		return &access.Outage{Err: fmt.Errorf("cannot fetch the provider's keys: %w", failure)}
 	}
+	if why := p.whySkipped(header.KeyID); why != nil {
+		return fmt.Errorf("the provider's key %.100q cannot be used: %w", header.KeyID, why)
+	}
 	return errors.New("the token is not signed with one of the provider's keys")
+}
+
+func (p *provider) whySkipped(keyID string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.skipped[keyID]
 }
 
 func (p *provider) current() (keys []jose.JSONWebKey, old bool, failure error) {
@@ -176,24 +186,26 @@ func (p *provider) refresh(optional bool) {
 }
 
 func (p *provider) fetch() {
-	keys, err := p.download()
+	keys, skipped, err := p.download()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.tried, p.failure = time.Now(), err
 	if err == nil {
 		p.keys, p.fetched = keys, p.tried
+		p.skipped = skipped
 	}
 	close(p.fetching)
 	p.fetching = nil
 }
 
-// download returns the public keys for signatures. It skips all others, as RFC 7517 asks.
-func (p *provider) download() (keys []jose.JSONWebKey, _ error) {
+// download returns the public keys for signatures. It skips all others, as RFC 7517 asks, and
+// returns the causes by the keys' ids.
+func (p *provider) download() (keys []jose.JSONWebKey, skipped map[string]error, _ error) {
 	address := p.keysURL
 	if address == "" {
 		e, err := p.discover(p.ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		address = e.Keys
 	}
@@ -201,19 +213,56 @@ func (p *provider) download() (keys []jose.JSONWebKey, _ error) {
 		Keys []json.RawMessage `json:"keys"`
 	}
 	if err := p.get(p.ctx, address, &set); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if set.Keys == nil || len(set.Keys) > maxKeys {
-		return nil, fmt.Errorf("%.200s is not a set of at most %d keys", address, maxKeys)
+		return nil, nil, fmt.Errorf("%.200s is not a set of at most %d keys", address, maxKeys)
 	}
+	skipped = map[string]error{}
 	for _, text := range set.Keys {
-		var k jose.JSONWebKey
-		if k.UnmarshalJSON(text) != nil || !k.IsPublic() || k.Use != "" && k.Use != "sig" {
-			continue
-		}
-		if r, isRSA := k.Key.(*rsa.PublicKey); !isRSA || r.N.BitLen() >= minRSABits {
+		k, err := parseKey(text)
+		if err != nil {
+			skipped[k.KeyID] = err
+		} else {
 			keys = append(keys, k)
 		}
 	}
-	return keys, nil
+	return keys, skipped, nil
+}
+
+// parseKey reads a public key for signatures. With an error, it returns only the key's id.
+func parseKey(text json.RawMessage) (k jose.JSONWebKey, err error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(text, &members); err != nil {
+		return k, err
+	}
+	// Some providers pad the numbers of a key with "=", against the standard.
+	for _, name := range []string{"n", "e", "x", "y"} {
+		var number string
+		if json.Unmarshal(members[name], &number) == nil {
+			members[name], _ = json.Marshal(strings.TrimRight(number, "=")) // a string cannot fail
+		}
+	}
+	text, _ = json.Marshal(members) // its values have been parsed as JSON
+	if err = k.UnmarshalJSON(text); err == nil {
+		err = checkKey(&k)
+	}
+	if err != nil {
+		k = jose.JSONWebKey{}
+		_ = json.Unmarshal(members["kid"], &k.KeyID) // a key need not have an id
+	}
+	return k, err
+}
+
+func checkKey(k *jose.JSONWebKey) error {
+	r, isRSA := k.Key.(*rsa.PublicKey)
+	switch {
+	case !k.IsPublic():
+		return errors.New("it is not a public key")
+	case k.Use != "" && k.Use != "sig":
+		return errors.New("it is not meant for signatures")
+	case isRSA && r.N.BitLen() < minRSABits:
+		return fmt.Errorf("it has %d bits, and an RSA key needs %d", r.N.BitLen(), minRSABits)
+	}
+	return nil
 }
