@@ -77,6 +77,12 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging.Log) (err error) {
 	count := max(len(c.Files), 1) // the default broker has no file
 	manager := &serviceManager{log: log.Logger, up: make([]bool, count)}
+	extending := rungroup.New(ctx)
+	extending.Go("start timeout", func(ctx context.Context) error {
+		manager.extendStart(ctx, extendPeriod)
+		return nil
+	})
+	defer extending.Stop()
 	options := c.options(log.Logger)
 	if options.HTTP, err = c.httpOptions(len(c.Files)); err != nil {
 		return err

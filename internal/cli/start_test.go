@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -128,6 +129,13 @@ func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 	hear("STOPPING=1")
 	two.started(0, "ready")
 	hear("READY=1\nSTATUS=ready")
+	two.extendStart(t.Context(), time.Millisecond) // returns without a word
+	starting, stop := context.WithCancel(t.Context())
+	slow := &serviceManager{log: slog.Default(), up: make([]bool, 1)}
+	running.Go(func() { slow.extendStart(starting, 50*time.Millisecond) })
+	hear("EXTEND_TIMEOUT_USEC=200000")
+	stop()
+	running.Wait()
 	out, code := play(t, "start", file, taken)
 	if code != exitUnavailable {
 		t.Errorf("start exits with %d and prints\n%s", code, out)
