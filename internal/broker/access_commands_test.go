@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
 )
 
 // The state that startWithAnnsState leaves.
@@ -255,7 +256,7 @@ func TestEveryCommandIsInTheTableOfPermissions(t *testing.T) {
 func TestTheRecordOfABranchsUserEndsWithTheBranch(t *testing.T) {
 	h := startWithAnnsState(t, nil)
 	stored := func() (values []string) {
-		records, _ := h.disk.Records()
+		records, _ := store.AllRecords(h.disk)
 		for _, r := range records {
 			if strings.HasPrefix(r.Key, "xa/") {
 				values = append(values, string(r.Value))

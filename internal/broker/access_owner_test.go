@@ -136,7 +136,7 @@ func TestAUserWhoMayReadAllThatASubscriptionKeepsTakesItOver(t *testing.T) {
 	if e := n.unsubscribe("ann", "s"); e != nil {
 		t.Error(e)
 	}
-	if records, _ := n.disk.Records(); len(records) > 0 {
+	if records, _ := store.AllRecords(n.disk); len(records) > 0 {
 		t.Errorf("left in the store: %v", records)
 	}
 }
@@ -152,8 +152,6 @@ func TestPermissionsThatChangeWhileTheSubscriberIsAway(t *testing.T) {
 		"unchanged": {newsRules, "ann", "1 2 3"},
 		"granted":   {append(slices.Clone(newsRules), "ann read topic://news.bob"), "ann", "1 2 3 4"},
 		"renamed":   {withoutAnn, "amy", "1 2 3"},
-		"withdrawn": {append(slices.Clone(withoutAnn), "ann pattern topic://news.*",
-			"ann read topic://news.all"), "ann", "3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := startNewsroom(t)
@@ -164,6 +162,20 @@ func TestPermissionsThatChangeWhileTheSubscriberIsAway(t *testing.T) {
 			n.want(c.user, "s", "news.*", c.got, 0)
 		})
 	}
+}
+
+func TestMessagesOutlastAWithdrawnPermission(t *testing.T) {
+	withdrawn := append(slices.DeleteFunc(slices.Clone(newsRules), func(rule string) bool {
+		return strings.HasPrefix(rule, "ann ")
+	}), "ann pattern topic://news.*", "ann read topic://news.all")
+	n := startNewsroom(t)
+	n.want("ann", "s", "news.*", "", 0)
+	n.send("news.ann")
+	n.restart(withdrawn...)
+	n.send("news.ann", "news.all", "news.bob")
+	n.want("ann", "s", "news.*", "3", 2)
+	n.restart(newsRules...)
+	n.want("ann", "s", "news.*", "1 2", 0)
 }
 
 func TestASubscriptionWithoutARecordedUser(t *testing.T) {
@@ -208,7 +220,7 @@ func TestTheStoredFormOfAnOwner(t *testing.T) {
 	const stored = `{"user":"ann","reads":["news.all","news.ann"]}`
 	n := startNewsroom(t)
 	n.want("ann", "s", "news.*", "", 0)
-	records, _ := n.disk.Records()
+	records, _ := store.AllRecords(n.disk)
 	if len(records) != 1 || records[0].Key != "owner/1" || string(records[0].Value) != stored {
 		t.Fatalf("stored as %+v", records)
 	}
@@ -352,7 +364,8 @@ func TestASharedSubscriptionKeepsWhatAnyOfItsSessionsMayRead(t *testing.T) {
 	}
 	_, _, _ = n.openSession("ann", "ann", true)
 	n.run()
-	if size() != 0 {
-		t.Errorf("%d are kept after Ann has left the group", size())
+	dead := n.b.dests.Find(queueNamed("ActiveMQ.DLQ"))
+	if size() != 0 || dead == nil || dead.Queue.Len() != 1 {
+		t.Errorf("%d are kept after Ann has left the group, or hers is no dead letter", size())
 	}
 }

@@ -161,6 +161,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Conns: b.conns, Peers: b.peers, Access: b.access},
 		ingress.Config{StoreLimitBytes: o.StoreLimitBytes, FailIfNoSpace: o.SendFailIfNoSpace,
 			FailAfter: o.SendFailIfNoSpaceAfter, PopulateUserID: o.PopulateUserID,
+			HasCrashed:  o.Stored.HasCrashed,
 			CreateTemps: o.CreateTempsOnSend, Advisories: o.Advisories, MaxIDs: o.MaxDuplicateIDs,
 			BytesBody: o.BytesBody})
 	b.consumers.SetDeliveryIDs(b.ingress)

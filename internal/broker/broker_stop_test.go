@@ -743,6 +743,39 @@ func TestAGracePeriodEndsWithTheWorkThatWasOpen(t *testing.T) {
 	}
 }
 
+func TestAJobThatBeginsInAGracePeriodHasTheRestOfIt(t *testing.T) {
+	h, other := startBroker(t, nil, withGracePeriod), queueNamed("other")
+	first, second := h.connect("first", "first", "", nil), h.connect("second", "second", "", nil)
+	bystander := h.connect("bystander", "bystander", "", nil)
+	firstID := first.consumeWith("first", queueQ, 1, "")
+	first.produce("first", queueQ, 1)
+	secondID := second.consumeWith("second", queueQ, 1, "")
+	bystanderID := bystander.consumeWith("bystander", other, 1, "")
+	isOver := h.beginGrace()
+	for n := int64(2); n < 32; n++ {
+		first.produce("first", queueQ, n)
+		h.advance(100 * time.Millisecond)
+		second.ackAsync(secondID, queueQ, second.delivered[len(second.delivered)-1], noTx)
+	}
+	first.produce("first", queueQ, 32) // the second worker, which has been quick, needs 3 s for it
+	first.ackAsync(firstID, queueQ, first.delivered[0], noTx)
+	h.advance(time.Second)
+	bystander.produce("bystander", other, 1)
+	if len(bystander.delivered) != 1 {
+		t.Fatal("another consumer is not served during the job")
+	}
+	bystander.ackAsync(bystanderID, other, bystander.delivered[0], noTx)
+	h.advance(2 * time.Second)
+	if *isOver {
+		t.Fatal("the period has ended during the job")
+	}
+	second.ackAsync(secondID, queueQ, second.delivered[len(second.delivered)-1], noTx)
+	h.advance(2 * graceTick)
+	if !*isOver {
+		t.Error("the period goes on after the job")
+	}
+}
+
 func TestAGracePeriodWaitsOnlyForTheTransactionsThatWereOpen(t *testing.T) {
 	h := startBroker(t, nil, withGracePeriod)
 	c := h.connect("c", "c", "", nil)

@@ -47,8 +47,8 @@ func (b *Broker) Connect(out Outbox, r Remote, startDuplex func(*message.BrokerI
 	b.rt.Counts.Connections++
 	c := &Connection{b: b, lastDelivered: message.LastDeliveredUnknown}
 	c.conn = conn.New(b.rt, out, r, c.close)
-	c.transactions = b.transactions.NewSet(c.conn, func(id message.SessionID) bool {
-		return c.consumers.AnyInSession(id)
+	c.transactions = b.transactions.NewSet(c.conn, func(id message.SessionID) int {
+		return c.consumers.CountInSession(id)
 	})
 	c.consumers = b.consumers.NewSet(c.conn, c.transactions)
 	c.sender = b.ingress.NewSender(c.conn, c.transactions, func() bool {

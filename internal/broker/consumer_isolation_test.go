@@ -46,7 +46,7 @@ func (h *testBroker) deadLetters() string {
 
 func (h *testBroker) failureRecords() (all []string) {
 	h.advance(time.Second)
-	records, err := h.disk.Records()
+	records, err := store.AllRecords(h.disk)
 	if err != nil {
 		h.t.Fatal(err)
 	}

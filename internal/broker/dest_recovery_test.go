@@ -487,7 +487,7 @@ func inheritWhile(t *testing.T, during func(h *testBroker)) string {
 	h.publish("T", 1, 3)
 	h = &testBroker{t: t, disk: h.disk}
 	headers := durableHeaders(t, h)
-	stored, err := ReadStored(h.disk, headers)
+	stored, err := ReadStored(h.disk, headers, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
 )
 
 func retainedMessage(t *testing.T, g *testClient, n int64, persistent bool) *message.Message {
@@ -20,7 +21,7 @@ func retainedMessage(t *testing.T, g *testClient, n int64, persistent bool) *mes
 // storedRetained returns the sequence of the only retained message in the store, or 0.
 func storedRetained(t *testing.T, h *testBroker) int64 {
 	t.Helper()
-	records, err := h.disk.CrashClone(0).Records()
+	records, err := store.AllRecords(h.disk.CrashClone(0))
 	if err != nil || len(records) > 1 {
 		t.Fatalf("%d records, %v", len(records), err)
 	}

@@ -59,6 +59,39 @@ func TestAReusedIDIsADeadLetterThatCanBeRetried(t *testing.T) {
 	}
 }
 
+func TestEachConfirmedMessageWithAReusedIDIsKept(t *testing.T) {
+	const sends, bodyBytes = 100, 1000
+	q, dlq := queueNamed("Q"), queueNamed("ActiveMQ.DLQ")
+	for _, isTransacted := range []bool{false, true} {
+		h := startBroker(t, nil, func(o *Options) {
+			withWindow(o)
+			o.Policies.Default.Memory.StoreLimitBytes = 20 * bodyBytes
+		})
+		g := h.connect("c", "c", "", nil)
+		confirmed := 0
+		for n := int64(1); n <= sends; n++ {
+			m := withBody(g, q, n, "x", strings.Repeat("b", bodyBytes+int(n)))
+			var refusal *message.Throwable
+			if isTransacted {
+				tx := g.begin("c", n)
+				g.sendIn(tx, m)
+				refusal = g.finish(tx, message.CommitOnePhase)
+			} else {
+				refusal = g.do(m)
+			}
+			if refusal == nil {
+				confirmed++
+			} else if !strings.Contains(refusal.Message, "give each message an id of its own") {
+				t.Fatalf("message %d is refused with %v", n, refusal)
+			}
+		}
+		if kept := len(h.listed(q)) + len(h.listed(dlq)); kept != confirmed || confirmed == sends {
+			t.Errorf("transacted %t: %d are confirmed, and %d kept", isTransacted, confirmed, kept)
+		}
+		g.mustDo(withBody(g, q, sends+1, "y", "a new id is not held up"))
+	}
+}
+
 func TestAReusedIDRaisesAWarningEvenWithoutADeadLetter(t *testing.T) {
 	h, q := startBroker(t, nil, withWindow), queueNamed("Q")
 	g := h.connect("c", "c", "", nil)

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
 	"hopwire/test/kit/must"
 )
 
@@ -110,7 +111,7 @@ func TestTheSpansOfABacklogAreDeletedWithItsQueue(t *testing.T) {
 	})
 	spans := func() (keys []string) {
 		h.run()
-		for _, r := range must.Get(h.disk.Records())(t) {
+		for _, r := range must.Get(store.AllRecords(h.disk))(t) {
 			if key, isSpan := strings.CutPrefix(r.Key, "failures/span/"); isSpan {
 				keys = append(keys, key)
 			}

@@ -87,7 +87,7 @@ func startBrokerAt(t *testing.T, now time.Duration, disk *mem.Store,
 	if change != nil {
 		change(&o)
 	}
-	if o.Stored, err = ReadStored(disk, headers); err != nil {
+	if o.Stored, err = ReadStored(disk, headers, o.MemoryLimitBytes); err != nil {
 		t.Fatal(err)
 	}
 	h.b = New(h, h.storage(&o), headers, o)

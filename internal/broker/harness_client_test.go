@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -123,6 +124,9 @@ func (h *testBroker) connectFailover(id string, again bool) *testClient {
 	g.do(&message.ConnectionInfo{ID: message.ConnectionID(id), ClientID: id, FaultTolerant: true,
 		FailoverReconnect: again})
 	g.do(&message.SessionInfo{ID: message.SessionID{Connection: g.cid(id), Value: 1}})
+	if again && h.b.ingress.HasCrashed() {
+		h.advance(ingress.BurstTime) // until then, its sends would wait
+	}
 	return g
 }
 

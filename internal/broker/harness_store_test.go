@@ -100,6 +100,16 @@ func (h *testBroker) Jobs(r store.JobRequest, done func(store.JobPage, error)) {
 	})
 }
 
+func (h *testBroker) Records(keys []string, done func([]store.Record, error)) {
+	h.storeJobs = append(h.storeJobs, func() {
+		if err := h.readError(); err != nil {
+			done(nil, err)
+			return
+		}
+		done(h.disk.Records(keys))
+	})
+}
+
 func (h *testBroker) readError() error {
 	if h.failingReads == 0 {
 		return nil

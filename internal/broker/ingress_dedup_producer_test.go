@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
@@ -366,6 +367,27 @@ func TestProducersThatCannotResendEvictNoWindow(t *testing.T) {
 	}
 }
 
+func TestVanishedProducersAreRememberedWhileTheyMayReturn(t *testing.T) {
+	const producers = 100
+	h := startBroker(t, nil, withSmallAudit)
+	h.advance(time.Hour)
+	for i := range producers + 1 {
+		name := fmt.Sprint("p", i)
+		p := h.connectFailover(name, false)
+		p.produce(name, queueQ, 1)
+		p.Gone()
+		h.purge(queueQ)
+	}
+	h.advance(ingress.ReturnTime / 2)
+	for i := range producers {
+		name := fmt.Sprint("p", i)
+		h.connectFailover(name, true).produce(name, queueQ, 1)
+	}
+	if n := len(h.storedMessages(queueQ)); n != 0 {
+		t.Errorf("%d resends are stored again", n)
+	}
+}
+
 func TestWindowsOfVanishedProducersAreBoundedInAnEmptyQueue(t *testing.T) {
 	h := startBroker(t, nil, withSmallAudit)
 	for i := range 5 {
@@ -374,9 +396,11 @@ func TestWindowsOfVanishedProducersAreBoundedInAnEmptyQueue(t *testing.T) {
 		p.produce(name, queueQ, 1)
 		p.Gone()
 		h.purge(queueQ)
+		h.advance(ingress.ReturnTime)
 	}
 	h.wantStoredWindows(queueQ, "p2 1", "p3 1", "p4 1")
 	h = startBroker(t, h.disk.CrashClone(0), withSmallAudit)
+	h.advance(ingress.ReturnTime)
 	for i := range 2 {
 		name := fmt.Sprint("n", i)
 		h.connectFailover(name, false).produce(name, queueQ, 1)

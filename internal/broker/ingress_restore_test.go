@@ -109,6 +109,7 @@ func TestResenderIsForgottenWithItsLastAuditEntry(t *testing.T) {
 		name := fmt.Sprint("o", i)
 		h.purge(queueNamed("q9"))
 		p.Gone() // an open producer is not evicted
+		h.advance(ingress.ReturnTime)
 		p = h.connectFailover(name, false)
 		p.produce(name, queueNamed("q9"), 1)
 	}

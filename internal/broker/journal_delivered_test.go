@@ -354,7 +354,7 @@ func TestStopsTogetherAddOneToADeliveryCount(t *testing.T) {
 func TestPauseOutlastsACrashUntilItIsResumedOrItsQueueIsRemoved(t *testing.T) {
 	records := func(h *testBroker) (all []string) {
 		h.run()
-		stored, err := h.disk.Records()
+		stored, err := store.AllRecords(h.disk)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,9 +10,11 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/broker/network/retained"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/broker/trace"
@@ -193,10 +195,13 @@ type Stored struct {
 	Peering         peering.Stored
 	Jobs            []store.JobTotal
 	Records         []store.Record
+	HasCrashed      bool
 }
 
-// ReadStored reads the metadata of a store with the given headers.
-func ReadStored(st store.Store, headers []store.Header) (s Stored, err error) {
+// ReadStored reads the metadata of a store with the given headers, for a broker with the given
+// Options.MemoryLimitBytes.
+func ReadStored(st store.Store, headers []store.Header, memoryLimitBytes int64,
+) (s Stored, err error) {
 	if s.NextID, err = journal.ReadNextID(st); err != nil {
 		return s, err
 	}
@@ -212,10 +217,13 @@ func ReadStored(st store.Store, headers []store.Header) (s Stored, err error) {
 	if s.NetworkDurables, err = dest.ReadNetworkDurables(st, headers); err != nil {
 		return s, err
 	}
+	if s.HasCrashed, err = ingress.ReadCrashed(st); err != nil {
+		return s, err
+	}
 	if s.Jobs, err = st.JobTotals(); err != nil {
 		return s, err
 	}
-	if s.Records, err = st.Records(); err != nil {
+	if s.Records, err = retained.ReadRecords(st, memoryLimitBytes); err != nil {
 		return s, err
 	}
 	s.Peering, err = peering.ReadStored(st)
@@ -225,5 +233,5 @@ func ReadStored(st store.Store, headers []store.Header) (s Stored, err error) {
 // MetaNames returns the names of the metadata records that every broker may write.
 func MetaNames() []string {
 	return append(peering.MetaNames(), journal.MetaNextID, journal.MetaNextSequence, peers.MetaName,
-		dest.MetaSelectors)
+		dest.MetaSelectors, ingress.MetaResendsExpected)
 }

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
 	"hopwire/test/kit/must"
 )
 
@@ -81,7 +82,7 @@ func TestARepeatedImportBringsAJobOnceEvenAfterItHasFired(t *testing.T) {
 	importAgain(0)
 
 	h.advance(journal.MovedJobMemory + 24*time.Hour)
-	for _, r := range must.Get(h.disk.Records())(t) {
+	for _, r := range must.Get(store.AllRecords(h.disk))(t) {
 		if strings.HasPrefix(r.Key, "movedJobs/") {
 			t.Errorf("the record %s is still stored", r.Key)
 		}

@@ -49,7 +49,6 @@ func TestOnlyNewDestinationsTakeAChangeOfPriorities(t *testing.T) {
 			e.Dispatch.Prioritized, e.NetworkGroupLease = true, time.Second
 		})
 		const want = "[networkGroupLease prioritizedMessages of queue://q and 1 other destination" +
-			" maxProducersToAudit of queue://q and 1 other destination" +
 			" maxQueueAuditDepth of queue://q and 1 other destination]"
 		if fmt.Sprint(got.UntilRestart) != want {
 			t.Errorf("postponed %q", got.UntilRestart)

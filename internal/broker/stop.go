@@ -211,6 +211,7 @@ func (b *Broker) beginClosing() {
 		c.Close("the broker is stopping")
 	}
 	b.ingress.DropLeft()
+	b.ingress.RecordCleanStop()
 	b.ClearMarks()
 	b.journal.Drain(func() {
 		for _, d := range b.dests.All() {

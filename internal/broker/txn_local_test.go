@@ -447,6 +447,22 @@ func TestTransactionWhoseAcksWereLostInFailoverRollsBack(t *testing.T) {
 	}
 }
 
+func TestACommitRollsBackIfOneOfSeveralConsumersMayHaveLostItsAck(t *testing.T) {
+	for _, lost := range []int32{0, 1} {
+		g := startBroker(t, nil, nil).connectFailover("c", true)
+		other := queueNamed("other")
+		g.consume("c", other)
+		id := g.consume("c", queueQ)
+		g.produce("c", queueQ, 1)
+		tx := g.begin("c", 1)
+		g.lastCommand += lost // the acknowledgement of the other consumer
+		g.ack(id, queueQ, g.delivered[0], message.StandardAck, tx)
+		if e := g.finish(tx, message.CommitOnePhase); (e == nil) != (lost == 0) {
+			t.Errorf("with %d lost commands, the commit returned %v", lost, e)
+		}
+	}
+}
+
 func TestReplayedSendsRollBackOnlyIfAcksMayHaveBeenLost(t *testing.T) {
 	for name, c := range map[string]struct {
 		lostBefore, lostAfter                   int32 // command ids, around the send

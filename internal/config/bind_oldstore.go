@@ -95,6 +95,7 @@ func (b *builder) oldStore(broker, adapter *bean, name string, p *Persistence) *
 	}
 	if left == nil {
 		p.LockKeepAlive = max(0, adapter.millis("lockKeepAlivePeriod"))
+		p.HasLockKeepAlive = adapter.has("lockKeepAlivePeriod")
 	}
 	return left
 }

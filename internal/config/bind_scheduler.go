@@ -6,10 +6,11 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// scheduler binds schedulerSupport and the redeliveryPlugin. It returns nil without a scheduler.
-// Package settings fills in the limit, and the time zone unless user.timezone sets it.
+// scheduler binds schedulerSupport and the redeliveryPlugin. It returns nil if the attribute is
+// false. Package settings fills in the limit, and the time zone unless user.timezone sets it.
 func (b *builder) scheduler(n *bean) *policy.Scheduler {
-	s := &policy.Scheduler{MaxRepeat: n.int("maxSchedulerRepeatAllowed")}
+	s := &policy.Scheduler{MaxRepeat: n.int("maxSchedulerRepeatAllowed"),
+		IsImplicit: !n.has("schedulerSupport")}
 	for _, p := range n.many("plugins") {
 		switch {
 		case p.el.Name != "redeliveryPlugin":
@@ -25,7 +26,7 @@ func (b *builder) scheduler(n *bean) *policy.Scheduler {
 			s.Redelivery = b.redelivery(p)
 		}
 	}
-	if !n.bool("schedulerSupport") {
+	if !s.IsImplicit && !n.bool("schedulerSupport") {
 		return nil
 	}
 	s.Zone = b.timeZone(n.pos)

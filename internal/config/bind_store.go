@@ -28,6 +28,7 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 		}
 	case adapter.el.Name == "kahaDB":
 		p.LockKeepAlive = max(0, adapter.millis("lockKeepAlivePeriod"))
+		p.HasLockKeepAlive = adapter.has("lockKeepAlivePeriod")
 		if s := strings.ToUpper(adapter.text("purgeRecoveredXATransactionStrategy")); s != "NEVER" {
 			p.PurgeRecoveredXA = s
 		}

@@ -185,7 +185,7 @@ type Broker struct {
 	Auth         *SimpleAuth       // simpleAuthenticationPlugin; nil without
 	Statistics   bool              // statisticsBrokerPlugin
 
-	Scheduler    *policy.Scheduler    // schedulerSupport; nil without
+	Scheduler    *policy.Scheduler    // nil with schedulerSupport="false"
 	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
 	Plugins      policy.Plugins
 
@@ -220,7 +220,9 @@ type Persistence struct {
 	PurgeRecoveredXA string
 	// LockKeepAlive is how often the master checks that it still holds the store's lock; 0 is never.
 	LockKeepAlive time.Duration
-	KahaDB        *KahaDBPaths // nil with Memory or Database
+	// HasLockKeepAlive means that the file sets that period. Otherwise the store chooses it.
+	HasLockKeepAlive bool
+	KahaDB           *KahaDBPaths // nil with Memory or Database
 	// Database is set if the store is in a database. Directory is not used then.
 	Database *Database
 	// Replication is set if the store in Directory is one member's copy.

@@ -98,7 +98,8 @@ func diskOptions(ctx context.Context, p Params) disk.Options {
 	return disk.Options{
 		Dir: p.Dir, LimitBytes: p.LimitBytes, MaxOpenFiles: p.MaxOpenFiles, NoWait: p.NoWait,
 		LockKeepAlive: p.Config.LockKeepAlive, Shrink: memlimit.Available().Shrink(),
-		OnWait: p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
+		ChecksNetworkLock: !p.Config.HasLockKeepAlive,
+		OnWait:            p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
 		Prepare: func() error { return importKahaDB(ctx, p) },
 		OnSpace: func() {
 			p.Log.Warn("the store has space again")

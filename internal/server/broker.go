@@ -256,7 +256,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		overlay := b.tempStore.overlay(b.committer, b.loop.Post, fatal)
 		storage, o.TempStore = overlay, overlay.Temp()
 	}
-	if o.Stored, err = broker.ReadStored(st, headers); err != nil {
+	if o.Stored, err = broker.ReadStored(st, headers, o.MemoryLimitBytes); err != nil {
 		return err
 	}
 	o.Background = b.background

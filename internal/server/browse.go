@@ -89,7 +89,9 @@ func (mg *management) list(ctx context.Context, r operate.BrowseRequest, request
 		if err != nil {
 			return 0, err
 		}
-		return readLoop(ctx, mg.b, func() int64 { return visit(mg.b.core.Retained(topic)) })
+		return askLoop(ctx, mg.b, func(done func(int64, error)) {
+			mg.b.core.Retained(topic, func(m *message.Message) { done(visit(m), nil) })
+		})
 	case r.Job != "":
 		return askLoop(ctx, mg.b, func(done func(int64, error)) {
 			hasID := func(job *store.Job) bool { return scheduler.HasID(job, r.Job) }

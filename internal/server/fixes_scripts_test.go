@@ -130,8 +130,9 @@ var capacityFixes = []fixCase{
 		"broker a schedulerSupport=true; sub a Q as C; send a Q AMQ_SCHEDULED_DELAY=10000; run 5s",
 		"run 6s", 1}},
 	{message.SchedulerOff, `set schedulerSupport="true" and restart`, played{"",
-		"broker a schedulerSupport=true; send a Q AMQ_SCHEDULED_DELAY=10000; run 1s; reconfigure a;" +
-			" sub a Q as C stays; run 1m", "reconfigure a schedulerSupport=true; run 1m", 1}},
+		"broker a schedulerSupport=true; send a Q AMQ_SCHEDULED_DELAY=10000; run 1s;" +
+			" reconfigure a schedulerSupport=false; sub a Q as C stays; run 1m",
+		"reconfigure a schedulerSupport=true; run 1m", 1}},
 	{message.Committing, "wait for the write to finish", played{"",
 		pair + "sub b Q as C; run 5s; disk a slow=5s; send a Q; run 1s", "run 30s", 1}},
 	{message.AwaitingPeers, "wait 5 s, or longer on a slow link", played{"topic://T",
@@ -262,7 +263,8 @@ var discardFixes = []fixCase{
 		"send a topic://T; run 1s", 1}},
 	// C subscribes after the message was sent to the topic, so it gets only a delayed one.
 	{message.NotScheduled, `set schedulerSupport="true"`, played{"topic://T",
-		"broker a; send a topic://T AMQ_SCHEDULED_DELAY=10000; run 1s; sub a topic://T as C; run 1m",
+		"broker a schedulerSupport=false; send a topic://T AMQ_SCHEDULED_DELAY=10000; run 1s;" +
+			" sub a topic://T as C; run 1m",
 		"reconfigure a schedulerSupport=true; run 1s; send a topic://T AMQ_SCHEDULED_DELAY=10000;" +
 			" run 1s; sub a topic://T as C; run 1m", 1}},
 	{message.OfflineTimeout, "raise offlineDurableSubscriberTimeout", played{"topic://T",

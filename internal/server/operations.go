@@ -196,6 +196,7 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	}
 	out.Action, out.Limit = action, r.Limit
 	out.IncludeDelivered = r.IncludeDelivered
+	out.Force = r.Force
 	if r.Action == operate.Move || r.Action == operate.Copy {
 		out.To, err = parseSingleName(r.To)
 	}

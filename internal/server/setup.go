@@ -354,5 +354,5 @@ func absolute(dir string) string {
 	return dir
 }
 
-// HasScheduler reports whether the broker has schedulerSupport.
+// HasScheduler reports whether the broker schedules its clients' messages.
 func (s *Setup) HasScheduler() bool { return s.config.Broker().Scheduler != nil }

@@ -95,6 +95,15 @@ func (s *timedStore) Jobs(r store.JobRequest) (store.JobPage, error) {
 	return page, err
 }
 
+// Records implements store.Store.
+func (s *timedStore) Records(keys []string) ([]store.Record, error) {
+	records, err := s.Store.Records(keys)
+	s.noteRead(err, func(c *store.Committer, done func()) {
+		c.Records(keys, func([]store.Record, error) { done() })
+	})
+	return records, err
+}
+
 func (s *timedStore) begin(kind progress.Kind, bytes int64) progress.Work {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -119,7 +119,7 @@ func deleteAll(st store.Store) error {
 	if err != nil {
 		return err
 	}
-	records, err := st.Records()
+	records, err := store.RecordKeys(st)
 	if err != nil || len(headers)+len(records) == 0 {
 		return err
 	}
@@ -128,8 +128,8 @@ func deleteAll(st store.Store) error {
 		return err
 	}
 	ops := dest.DropAll(headers, next)
-	for _, r := range records {
-		ops = append(ops, store.Op{Kind: store.DeleteRecord, Name: r.Key})
+	for _, key := range records {
+		ops = append(ops, store.Op{Kind: store.DeleteRecord, Name: key})
 	}
 	return st.Apply([]*store.Batch{{Ops: ops}})
 }

@@ -224,6 +224,11 @@ func (s *storage) Jobs(r store.JobRequest, done func(store.JobPage, error)) {
 	read(s, func() (store.JobPage, error) { return s.disk.store.Jobs(r) }, done)
 }
 
+// Records implements broker.Storage.
+func (s *storage) Records(keys []string, done func([]store.Record, error)) {
+	read(s, func() ([]store.Record, error) { return s.disk.store.Records(keys) }, done)
+}
+
 // Space implements broker.Storage.
 func (s *storage) Space() store.Space {
 	if s.replicated() {

@@ -33,8 +33,8 @@ type History struct {
 	ResentLate  bool // it did so after the message had been dispatched or forwarded
 	// ResentElsewhere means that it did so on another broker than At.
 	ResentElsewhere bool
-	// AfterFailover means that it reached a broker with roamingClients soon after its client had
-	// failed over to it. That broker cannot tell it from a resend.
+	// AfterFailover means that it reached a broker soon after its client had failed over to it, and
+	// that the broker has roamingClients or has crashed. That broker cannot tell it from a resend.
 	AfterFailover bool
 	Forwarded     bool // a bridge has sent it or a copy, which may not have arrived
 	Released      bool // released from being in doubt without the peer's answer

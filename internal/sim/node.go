@@ -99,6 +99,8 @@ type process struct {
 	stopped        bool          // it has stopped cleanly
 	withdrawnUntil time.Duration // see Node.Withdraw
 	consumerLeft   time.Duration // when a client last may have closed a consumer
+
+	followsCrash bool // the broker flags the resends of clients that reconnect
 }
 
 // Broker adds a broker to the world and starts it.
@@ -134,7 +136,7 @@ func (n *Node) ReplaceDisk() {
 }
 
 // Records returns the records in the broker's store.
-func (n *Node) Records() ([]store.Record, error) { return n.disk.store.Records() }
+func (n *Node) Records() ([]store.Record, error) { return store.AllRecords(n.disk.store) }
 
 // Up reports whether the broker is running.
 func (n *Node) Up() bool { return n.process != nil }
@@ -276,9 +278,11 @@ func (n *Node) startCore(master *group.Master) {
 		headers = fault.Headers(headers)
 	}
 	options := n.options
-	if options.Stored, err = broker.ReadStored(n.disk.store, headers); err != nil {
+	options.Stored, err = broker.ReadStored(n.disk.store, headers, options.MemoryLimitBytes)
+	if err != nil {
 		panic(err)
 	}
+	p.followsCrash = options.Stored.HasCrashed
 	options.Observe = p.observe
 	options.OnSurvey = p.onSurvey
 	options.Authenticator = n

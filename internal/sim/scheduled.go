@@ -19,7 +19,7 @@ func delayOf(m *message.Message) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// Schedules reports whether the broker has schedulerSupport.
+// Schedules reports whether the broker schedules the messages of its own clients.
 func (n *Node) Schedules() bool { return n.options.Scheduler != nil }
 
 // ClockJumps returns the sum of all jumps of the broker's wall clock, in either direction.

@@ -13,6 +13,7 @@ type Backend interface {
 	Dedup(dest DestID, done func(DedupState, error))
 	Expired(after *ExpiredRef, before int64, limit int, done func([]ExpiredRef, error))
 	Jobs(r JobRequest, done func(JobPage, error))
+	Records(keys []string, done func([]Record, error))
 	Space() Space
 }
 

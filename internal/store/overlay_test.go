@@ -32,6 +32,8 @@ func (a *atOnce) Dedup(d store.DestID, done func(store.DedupState, error)) {
 	done(a.Store.Dedup(d))
 }
 
+func (a *atOnce) Records([]string, func([]store.Record, error)) { panic("not used") }
+
 func (a *atOnce) Jobs(store.JobRequest, func(store.JobPage, error)) { panic("not used") }
 
 func (a *atOnce) Expired(after *store.ExpiredRef, before int64, n int,

@@ -7,7 +7,7 @@ type Snapshot interface {
 	// MetaNames returns the names of all metadata entries, in order.
 	MetaNames() ([]string, error)
 	Meta(name string) ([]byte, error)
-	Records() ([]Record, error)
+	RecordScanner
 	Page(r PageRequest) ([]Stored, error)
 	Dedup(dest DestID) (DedupState, error)
 	JobReader

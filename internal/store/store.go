@@ -298,6 +298,8 @@ type Space struct {
 	// Unavailable says why a store on another machine cannot be reached, or is "". Its reads and
 	// writes wait meanwhile, and the broker should stop putting messages.
 	Unavailable string
+	// MaxMessageBytes is the size of the largest message that the store can write, or 0 for any size.
+	MaxMessageBytes int64
 	// Damaged means that the store has met damage in a file that it still has.
 	Damaged bool
 }
@@ -309,9 +311,10 @@ type Store interface {
 	Headers() ([]Header, error)
 	// Meta returns a metadata entry, or nil if there is none.
 	Meta(name string) ([]byte, error)
-	// Records returns all records, ordered by the bytes of their keys. The broker calls it once, at
-	// start.
-	Records() ([]Record, error)
+	RecordScanner
+	// Records returns the records with some keys, in the order of the keys. It leaves out a key that
+	// has no record, and sees every batch that was applied before the call.
+	Records(keys []string) ([]Record, error)
 	// Apply makes the batches durable, in order, with one sync. It may keep the messages but nothing
 	// else, because the memory of the batches is reused.
 	//

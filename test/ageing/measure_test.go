@@ -178,7 +178,7 @@ func (x sample) addStore(t *testing.T, content store.Snapshot) {
 	for _, name := range must.Get(content.MetaNames())(t) {
 		x[storedState] += float64(len(name) + len(must.Get(content.Meta(name))(t)))
 	}
-	lasting, ofVisitors := splitRecords(must.Get(content.Records())(t))
+	lasting, ofVisitors := splitRecords(must.Get(store.AllRecords(content))(t))
 	x[storedVisitors] = float64(len(ofVisitors))
 	for _, r := range lasting {
 		size := float64(len(r.Key) + len(r.Value))

@@ -55,7 +55,7 @@ func (s *site) awaitVisitorsForgotten() {
 			<-backups
 			content := n.content(s.t)
 			defer content.Close()
-			_, left := splitRecords(must.Get(content.Records())(s.t))
+			_, left := splitRecords(must.Get(store.AllRecords(content))(s.t))
 			if len(left) == 0 {
 				return "", true
 			}

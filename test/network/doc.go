@@ -188,7 +188,7 @@
 //	tail a q.orders as T [selector=(…)] [user=NAME] [stalled]
 //	    Watches as hopwire tail does. A stalled watcher reads nothing until tailed.
 //	make a q.orders · delete a q.orders · pauseQueue a q.orders [off]
-//	transfer a q.orders topic://T
+//	transfer a q.orders topic://T [force]
 //	    Acts like hopwire move, and prints the result when the move has ended.
 //	purge a q.orders
 //	    Acts like the purge of the queue's MBean, and prints the result.

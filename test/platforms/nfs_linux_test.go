@@ -25,7 +25,7 @@ const nfsClient = `ip netns add nfs{N}
 const nfsBroker = `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="pair"
     dataDirectory="/mnt/{N}/data">
   <persistenceAdapter>
-    <kahaDB directory="/mnt/{N}/store" lockKeepAlivePeriod="2000"/>
+    <kahaDB directory="/mnt/{N}/store"/>
   </persistenceAdapter>
   <transportConnectors>
     <transportConnector name="openwire" uri="tcp://0.0.0.0:6162{N}"/>

@@ -18,7 +18,7 @@ import (
 // The runs of this file compare a network with one broker, which is a map from topics to payloads.
 
 const (
-	// smallMemory holds about 20 retained messages, which is more than a broker's own.
+	// smallMemory holds about 20 retained messages.
 	smallMemory = 48 << 10
 	// settleTime covers reconnects, and the time for which a restored will waits.
 	settleTime = 90 * time.Second
@@ -153,7 +153,7 @@ func (r *retainedRun) retain(at *sim.Node, clears bool, topics ...string) {
 func (r *retainedRun) populate() {
 	for _, n := range r.Nodes() {
 		count := 40
-		if r.small[n] {
+		if r.small[n] && r.Rand().IntN(2) == 0 { // otherwise it pages some of its own messages out
 			count = 8
 		}
 		topics := []string{"private/" + n.Name()}

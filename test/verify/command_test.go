@@ -67,7 +67,8 @@ func (p *process) report(exitCode int) *verify.Report {
 
 func TestAnInterruptDrainsAndReportsAfterAKill(t *testing.T) {
 	t.Parallel()
-	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true,
+		Attributes: `schedulerSupport="false"`})
 	p := launch(t, b.URL(), "--duration=1h", patient)
 	p.awaitLine("Ctrl-C ends early")
 	b.Kill9()

@@ -528,6 +528,7 @@ export interface AllMessagePage {
 
 export interface AllMessageRequest {
   action: string;
+  force?: boolean;
   grep?: string;
   group?: string;
   ids?: string[];
@@ -1428,6 +1429,7 @@ export interface MessagePage {
 
 export interface MessageRequest {
   action: string;
+  force?: boolean;
   grep?: string;
   group?: string;
   ids?: string[];

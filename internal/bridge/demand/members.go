@@ -201,6 +201,16 @@ func (d *Demand) SelectsExcept(m *message.Message, except func(network.DurableKe
 	})
 }
 
+// ClientSelects reports whether a member that passes a test is a client's consumer on the peer
+// itself, and selects a message.
+func (d *Demand) ClientSelects(m *message.Message, test func(message.ConsumerID) bool) bool {
+	matches := func(text string) bool { return d.Selectors.MatchesOne(text, m) }
+	return slices.ContainsFunc(d.Members, func(x Member) bool {
+		isClientOfPeer := len(x.Path) == 0 && !x.Static && !x.network
+		return isClientOfPeer && test(x.ID) && slices.ContainsFunc(x.selectors, matches)
+	})
+}
+
 // maxDescribed is how many consumers DescribeSelectors names.
 const maxDescribed = 3
 

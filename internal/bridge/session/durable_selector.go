@@ -90,6 +90,21 @@ func (d *demandSub) Skips(m *message.Message, hasLeft func(network.DurableKey) b
 	return !d.mayCarryForOthers()
 }
 
+var _ network.SubscriberSet = (*demandSub)(nil)
+
+// HasSubscriberFor implements network.SubscriberSet.
+func (d *demandSub) HasSubscriberFor(m *message.Message) bool {
+	for x := range d.session.table.Overlapping(m.Destination) {
+		isSubscriber := func(id message.ConsumerID) bool {
+			return x.stored == nil || id != x.stored.placeholder
+		}
+		if !x.Far() && policy.Matches(x.Dest, m.Destination) && x.ClientSelects(m, isSubscriber) {
+			return true
+		}
+	}
+	return false
+}
+
 // holdBack keeps a delivery unsettled and unsent, and reports whether there is room for more.
 func (d *demandSub) holdBack(ref message.EntryRef, m *message.Message) (more bool) {
 	k := &d.skipping

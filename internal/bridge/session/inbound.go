@@ -47,7 +47,8 @@ func (s *Session) onMessage(m *message.Message) {
 
 // peerIdentity describes the peer to the local broker.
 func (s *Session) peerIdentity() network.Peer {
-	return network.Peer{ID: s.peer.ID, Name: s.peer.Name, Hopwire: s.hello.HopwireLevel > 0,
+	return network.Peer{HasLoggedIn: s.accepted, ID: s.peer.ID, Name: s.peer.Name,
+		Hopwire:  s.hello.HopwireLevel > 0,
 		Prefetch: int(s.opts.PrefetchSize), PerConsumer: !s.opts.ConduitSubscriptions, As: s.principal}
 }
 

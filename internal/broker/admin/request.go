@@ -41,6 +41,9 @@ type Request struct {
 	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers have received
 	// and not acknowledged. Move and Retry ignore it, because such a message would be processed twice.
 	IncludeDelivered bool
+	// Force makes Move send a message to a topic even if only a subscriber that is not known may select
+	// it, such as one that is two links away.
+	Force bool
 
 	By string
 	// Visit gets each message of the action List, and must not modify it. It returns false to end
@@ -101,7 +104,7 @@ type Result struct {
 	Held
 	// NotRetried counts the messages that came from a topic, or from no other destination.
 	NotRetried int64
-	// Rejected counts the messages that stay because no selector at the target matches them.
+	// Rejected counts the messages that stay because no known selector at the target matches them.
 	Rejected int64
 }
 

@@ -1,17 +1,23 @@
 package admin
 
 import (
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 
-// Retained returns the retained message of a topic, which must not be modified, or nil.
-func (a *Admin) Retained(topic message.Destination) *message.Message {
+// Retained calls done with the retained message of a topic, which must not be modified, or with nil.
+func (a *Admin) Retained(topic message.Destination, done func(*message.Message)) {
 	d := a.dests.Find(topic)
 	if d == nil || d.Retained() == nil || d.Retained().Expired(a.rt.Wall()) {
-		return nil
+		done(nil)
+		return
 	}
-	return d.Retained()
+	if t := (dest.Target{Dest: d, Message: d.Retained()}); t.IsPagedOut() {
+		t.PageIn(done)
+	} else {
+		done(t.Message)
+	}
 }
 
 // Job reads one stored job of the scheduler. number is the one in its id, which a job from another

@@ -46,7 +46,7 @@ func (s *Scan) askNeighbours(done func()) {
 func (s *Scan) isWanted(d *dest.Destination, m *message.Message) bool {
 	matches := func(x *selector.Selector) bool { return x.Matches(message.View{Message: m}) }
 	// Only a message that a network durable subscription takes reaches the neighbour.
-	return d.Selects(m) || (slices.ContainsFunc(s.forwarded, matches) && d.DurableWants(m))
+	return d.Selects(m, s.Force) || (slices.ContainsFunc(s.forwarded, matches) && d.DurableWants(m))
 }
 
 // targetOf returns the destination that a message goes to, or nil if it stays.

@@ -64,12 +64,13 @@ type Consumer struct {
 	backlog        dest.Backlog
 	limit          pendingLimit
 	topicPrefetch  int
-	topicInFlight  int              // topic messages that are sent and not acknowledged at all
-	topicDelivered int              // topic messages acknowledged as delivered, but not as consumed
-	startSequence  int64            // the broker sequence when it was opened
-	recovered      *audit.Producers // the messages that it got as a retroactive consumer
-	tempWatch      bool             // the consumer is a client's list of temporary destinations
-	unanswered     bool             // the response to its ConsumerInfo is still to be sent
+	topicInFlight  int               // topic messages that are sent and not acknowledged at all
+	topicDelivered int               // topic messages acknowledged as delivered, but not as consumed
+	startSequence  int64             // the broker sequence when it was opened
+	recovered      *audit.Producers  // the messages that it got as a retroactive consumer
+	pagedOut       *pagedOutRetained // nil unless retained messages are still to be read for it
+	tempWatch      bool              // the consumer is a client's list of temporary destinations
+	unanswered     bool              // the response to its ConsumerInfo is still to be sent
 
 	slow              slowState
 	speed             speed
@@ -299,8 +300,10 @@ func (c *Consumer) socketHasRoom() bool {
 // DecideEntry implements queue.Subscriber.
 func (c *Consumer) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision {
 	if c.durable != nil {
-		// The selector was applied on arrival. Take drops a message that no subscriber may ever read.
-		if !c.mayRead(e) && !c.durable.NeverDelivers(e.Message.Destination) {
+		// The selector was applied on arrival. A message whose permission has been withdrawn since then
+		// stays in the subscription, because the withdrawal may be a mistake. A shared
+		// subscription outlives its members, so Take makes a dead letter of a message without a reader.
+		if !c.mayRead(e) && !c.durable.HasNoReader(e.Message.Destination) {
 			return message.Refused(message.AccessDenied)
 		}
 		if c.credit != nil && c.cannotTake(e.Message) {
@@ -364,8 +367,9 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	e.HandTo(c)
 	d, m := c.queueOf(e), e.Message
 	if c.durable != nil && !c.mayRead(e) {
-		d.ReportDrop(message.AccessDenied, m)
-		d.Consume(e)
+		d.CountReason(message.AccessDenied, 1)
+		d.Poison(e, "java.lang.SecurityException: no member of the shared subscription may read "+
+			m.Destination.String())
 		c.m.dests.SpaceFreed()
 		return true
 	}

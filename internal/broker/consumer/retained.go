@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
 )
 
@@ -30,11 +31,63 @@ type RetainedSent struct {
 func (c *Consumer) GiveRetained(t dest.Target) {
 	switch {
 	case !c.info.Destination.IsTopic():
-		c.queueRetained(t)
+		t.WhenPagedIn(func(m *message.Message) { c.queueRetained(dest.Target{Dest: t.Dest, Message: m}) })
 	case c.durable != nil:
 		c.durable.PutRetained(t)
 	default:
+		c.publishKept(t)
+	}
+}
+
+// pageInCount is how many retained messages are read for a consumer at a time.
+const pageInCount = 16
+
+// pagedOutRetained has the retained messages that a non-durable subscriber gets from the store. The
+// next few are read when the previous ones have left its backlog, so a slow subscriber of many
+// topics needs little memory, and its pendingMessageLimitStrategy discards none for their number.
+type pagedOutRetained struct {
+	unread  lists.FIFO[dest.Target]
+	reading int
+	// remains reports whether the backlog still has messages of the latest read; nil before the first.
+	remains func() bool
+}
+
+// publishKept offers a message that a topic keeps for retroactive consumers.
+func (c *Consumer) publishKept(t dest.Target) {
+	if !t.IsPagedOut() {
 		c.Publish(t.Dest, t.Message)
+		return
+	}
+	if c.pagedOut == nil {
+		c.pagedOut = &pagedOutRetained{}
+		c.m.rt.Soon(c.pageInRetained)
+	}
+	c.pagedOut.unread.Push(t)
+}
+
+// pageInRetained starts the next read of retained messages, if the consumer is ready for them.
+func (c *Consumer) pageInRetained() {
+	p := c.pagedOut
+	if p == nil || p.reading > 0 || (p.remains != nil && p.remains()) {
+		return
+	}
+	if p.unread.Len() == 0 || c.Closed() {
+		c.pagedOut = nil
+		return
+	}
+	p.reading = min(pageInCount, p.unread.Len())
+	for range p.reading {
+		t := p.unread.Pop()
+		t.PageIn(func(m *message.Message) {
+			// The consumer may have been closed meanwhile, or have lost the permission for the topic.
+			if m != nil && !c.Closed() && lists.Has(c.topics, t.Dest) {
+				c.Publish(t.Dest, m)
+			}
+			if p.reading--; p.reading == 0 {
+				p.remains = c.backlog.Mark()
+				c.pageInRetained()
+			}
+		})
 	}
 }
 

@@ -236,9 +236,14 @@ func (s *Set) Close(id message.ConsumerID, lastDelivered int64) {
 	s.closeWatch(id)
 }
 
-// AnyInSession reports whether a session has a consumer.
-func (s *Set) AnyInSession(id message.SessionID) bool {
-	return slices.ContainsFunc(s.order, func(c *Consumer) bool { return c.info.ID.SessionID() == id })
+// CountInSession returns the number of a session's consumers.
+func (s *Set) CountInSession(id message.SessionID) (n int) {
+	for _, c := range s.order {
+		if c.info.ID.SessionID() == id {
+			n++
+		}
+	}
+	return n
 }
 
 // CloseSession closes the consumers of a session.

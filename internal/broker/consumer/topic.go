@@ -77,7 +77,7 @@ func (c *Consumer) recover(topic *dest.Destination) {
 	}
 	topic.EachRecoverable(topic.RetainedOnlyFor(c.info), func(m *message.Message) {
 		c.recovered.Seen(m.ID, false)
-		c.Publish(topic, m)
+		c.publishKept(dest.Target{Dest: topic, Message: m})
 	})
 }
 
@@ -132,6 +132,9 @@ func (c *Consumer) drainBacklog() {
 		}
 	}
 	c.answerTempWatch()
+	if c.pagedOut != nil {
+		c.pageInRetained()
+	}
 }
 
 func (c *Consumer) backlogLoaded() {

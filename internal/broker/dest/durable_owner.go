@@ -116,13 +116,10 @@ func (s *Durable) keeps(topic message.Destination) bool {
 		s.Dest.r.hooks.Sharing.WantedElsewhere(s, topic)
 }
 
-// NeverDelivers reports whether the subscription's messages from a topic are for nobody, because
-// the permission to read it was withdrawn after they had arrived.
-func (s *Durable) NeverDelivers(topic message.Destination) bool {
-	if s.IsShared() {
-		return !s.keeps(topic)
-	}
-	return s.hasOwner() && !s.owner.Permissions().Has(access.Read, topic)
+// HasNoReader reports whether no member of a shared subscription may read a topic any more. The last
+// member that could has left, or has lost the permission.
+func (s *Durable) HasNoReader(topic message.Destination) bool {
+	return s.IsShared() && !s.keeps(topic)
 }
 
 // kept returns the names and patterns of the topics that the subscription keeps.

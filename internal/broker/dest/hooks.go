@@ -39,6 +39,11 @@ type Retainer interface {
 	// EvictOldestCopy removes any such copy, and reports whether there was one.
 	EvictCopy(topic message.Destination)
 	EvictOldestCopy() bool
+	// PageOut returns the recovery.PagedOut of a topic's retained message, or nil if the store does
+	// not have that message. PageIn later calls done with the whole message, or with nil if it is no
+	// longer the topic's retained message.
+	PageOut(topic message.Destination) *message.Message
+	PageIn(t Target, done func(*message.Message))
 	// Predates is called when a peer's message, which is about to be published, is older than a
 	// consumer's durable subscription and skips it.
 	Predates(c Consumer, t Target)

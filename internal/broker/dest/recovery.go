@@ -11,22 +11,27 @@ import (
 )
 
 // recoveryPercent is the share of a memory limit that topics may use for retroactive consumers.
-// Nobody acknowledges those messages, so they must never block sends by themselves.
+// Nobody acknowledges those messages, so they must never block sends by themselves. Beyond that
+// share, retained messages are paged out, and the messages of recovery policies are dropped.
 const recoveryPercent = 50
 
 // trimPeriod is the shortest time between two trims by age, as in ActiveMQ.
 const trimPeriod = time.Second
 
-// RecoveryBytes returns the size of the messages that all topics keep for retroactive consumers.
+// RecoveryBytes returns the memory of the messages that all topics keep for retroactive consumers.
 func (r *Registry) RecoveryBytes() int64 { return r.recoveryBytes }
 
-// RecoveryBytes returns the size of the messages that the topic keeps for retroactive consumers.
+// RecoveryBytes returns the memory of the messages that the topic keeps for retroactive consumers.
 func (d *Destination) RecoveryBytes() int64 {
 	if d.recovery == nil {
 		return 0
 	}
 	return d.recovery.Bytes()
 }
+
+// KeepsForRecovery reports whether the topic keeps a message for retroactive consumers, in memory
+// or in the store.
+func (d *Destination) KeepsForRecovery() bool { return d.RecoveryBytes() > 0 || d.Retained() != nil }
 
 // keepForRecovery applies the topic's subscriptionRecoveryPolicy and the message's retain flag. It
 // returns the message to publish, which has no such flag.
@@ -122,8 +127,17 @@ func (d *Destination) shedRecovery(bytes int64) {
 		return
 	}
 	before := d.recovery.Bytes()
+	if m := d.Retained(); m != nil && !recovery.IsPagedOut(m) {
+		if pagedOut := d.r.hooks.Retainer.PageOut(d.Name); pagedOut != nil {
+			d.recovery.Retain(pagedOut)
+			bytes -= m.Size()
+		}
+	}
 	n := d.recovery.Shed(bytes)
 	d.chargeRecovery(before)
+	if n == 0 {
+		return
+	}
 	d.ReportDrops(message.MemoryFull, "the oldest messages kept for retroactive consumers, which"+
 		" may use only half of the memory limit; raise memoryLimit or memoryUsage, or keep fewer in"+
 		" the subscriptionRecoveryPolicy", n)
@@ -162,11 +176,12 @@ func (d *Destination) PrepareRecovery() bool {
 	before := d.recovery.Bytes()
 	d.CountReason(message.Expired, d.recovery.Expire(d.r.rt.Wall()))
 	d.chargeRecovery(before)
-	return d.recovery.Bytes() > 0
+	return d.KeepsForRecovery()
 }
 
 // EachRecoverable calls f with the retained message and then, unless retainedOnly is set, with the
-// other kept messages. PrepareRecovery must have returned true.
+// other kept messages. PrepareRecovery must have returned true. The retained message may be paged
+// out; see WhenPagedIn.
 func (d *Destination) EachRecoverable(retainedOnly bool, f func(*message.Message)) {
 	if m := d.recovery.Retained(); m != nil {
 		f(m)
@@ -191,16 +206,18 @@ func (s *Durable) Recover(retainedOnly, skipRetained bool) {
 		}
 		retained := topic.recovery.Retained()
 		topic.EachRecoverable(retainedOnly || hasPending(topic), func(m *message.Message) {
+			if m == retained {
+				if !skipRetained {
+					s.PutRetained(Target{topic, m})
+				}
+				return
+			}
 			if why := s.Refuses(m); why != "" {
 				s.Dest.Reasons[why]++
 				return
 			}
-			if m != retained {
-				m, seq := r.resequence(m)
-				s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
-			} else if !skipRetained {
-				h.Put(m, nil)
-			}
+			m, seq := r.resequence(m)
+			s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
 		})
 	}
 }

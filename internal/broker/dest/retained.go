@@ -9,7 +9,7 @@ import (
 
 // A topic's retained message is in its recovery buffer. Package retained stores and shares it.
 
-// Retained returns the topic's retained message, which may have expired, or nil.
+// Retained returns the topic's retained message, or nil. It may have expired, or be paged out.
 func (d *Destination) Retained() *message.Message {
 	if d.recovery == nil {
 		return nil
@@ -92,9 +92,40 @@ func (r *Registry) EachRetained(pattern message.Destination, user *access.Permis
 	}
 }
 
+// WhenPagedIn calls f with the whole of a message that a topic keeps for retroactive consumers: at
+// once, or after a read if it is paged out. If the message is replaced, cleared or expires before
+// the read ends, f is not called.
+func (t Target) WhenPagedIn(f func(*message.Message)) {
+	if !t.IsPagedOut() {
+		f(t.Message)
+		return
+	}
+	t.PageIn(func(m *message.Message) {
+		if m != nil {
+			f(m)
+		}
+	})
+}
+
+// IsPagedOut reports whether the message is its topic's retained one, and only in the store.
+func (t Target) IsPagedOut() bool {
+	return t.Message == t.Dest.Retained() && recovery.IsPagedOut(t.Message)
+}
+
+// PageIn reads a retained message that is paged out; see Retainer.
+func (t Target) PageIn(done func(*message.Message)) { t.Dest.r.hooks.Retainer.PageIn(t, done) }
+
 // PutRetained adds a topic's retained message to this one subscription.
 func (s *Durable) PutRetained(t Target) {
-	if h := s.BindingOf(t.Dest); h != nil && s.Refuses(t.Message) == "" {
-		h.Put(t.Message, nil)
-	}
+	t.WhenPagedIn(func(m *message.Message) {
+		h := s.BindingOf(t.Dest)
+		if h == nil || s.Dest.Gone {
+			return
+		}
+		if why := s.Refuses(m); why != "" {
+			s.Dest.Reasons[why]++
+			return
+		}
+		h.Put(m, nil)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
@@ -251,9 +252,9 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 }
 
 // Selects reports whether a queue or a subscriber would get a message that is sent to d now. A
-// network durable subscription counts as a subscriber, unless its bridge knows that nobody on or
-// behind the peer selects the message.
-func (d *Destination) Selects(m *message.Message) bool {
+// subscriber on another broker counts if it is known to select the message. With trustsBridges, each
+// bridge counts unless it knows that nobody on or behind its peer selects the message.
+func (d *Destination) Selects(m *message.Message, trustsBridges bool) bool {
 	r := d.r
 	copies := []virtual.Target{{To: d.Name}}
 	if d.IsVirtual() {
@@ -270,8 +271,26 @@ func (d *Destination) Selects(m *message.Message) bool {
 		own.Destination = c.To
 		isKept := topic.recovery != nil || recovery.Marked(own)
 		isForDurable := topic.DurableWants(own) && topic.mayHaveDurableFor(own)
-		return isKept || isForDurable || topic.hasSubscriberFor(own)
+		mayBeWanted := isForDurable || topic.hasSubscriberFor(own)
+		return isKept || (mayBeWanted && (trustsBridges || topic.hasKnownSubscriberFor(own)))
 	})
+}
+
+// hasKnownSubscriberFor reports whether a client on this broker or on a linked neighbour selects a
+// topic's message.
+func (d *Destination) hasKnownSubscriberFor(m *message.Message) bool {
+	isOnPeer := func(sub *network.Subscription) bool {
+		subscribers, isKnown := sub.Sink.(network.SubscriberSet)
+		return isKnown && subscribers.HasSubscriberFor(m)
+	}
+	isDurable := func(h *Binding) bool {
+		if h.Sub.Metadata.Peer == "" {
+			return h.Sub.Refuses(m) == ""
+		}
+		return h.Sub.Bridge != nil && isOnPeer(h.Sub.Bridge.Subscription())
+	}
+	return d.hasConsumerFor(m) || slices.ContainsFunc(d.Bindings, isDurable) ||
+		slices.ContainsFunc(d.Bridges, func(b Bridge) bool { return isOnPeer(b.Subscription()) })
 }
 
 // skipReason returns why a virtual topic's rule gives a queue no copy of a message, or "".

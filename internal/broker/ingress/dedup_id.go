@@ -222,6 +222,13 @@ func (in *Ingress) checkIDEarly(s *Send) outcome {
 		s.setNote(repeats)
 	case m.Verdict == audit.Reused:
 		s.setNote(reusesID)
+		if s.tx != nil || !s.mayRefuseReuse() { // a transaction is checked at its commit
+			break
+		}
+		if err := in.checkReuseSpace(s); err != nil {
+			s.refuse(message.IDReused, message.WithReason(message.IDReused, err))
+			return finished
+		}
 	}
 	return proceed
 }

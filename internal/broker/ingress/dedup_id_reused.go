@@ -67,6 +67,46 @@ func (in *Ingress) continueReuses(d *dest.Destination) *reuseSeries {
 	return series
 }
 
+// mayRefuseReuse reports whether the sender of a message with a reused id would learn of an error.
+func (s *Send) mayRefuseReuse() bool {
+	return s.commitIDs != nil || s.tx != nil || (s.Conn != nil && !unconfirmed(s.header))
+}
+
+// checkReuseSpace returns an error for a send with a reused id whose dead letter would find no spare
+// space. The send must not wait instead, because a producer with a constant id would never go on.
+func (in *Ingress) checkReuseSpace(s *Send) error {
+	d := in.idsAt(s)
+	if d == nil || d.Policy.ReusedIDs == policy.KeepAllReusedIDs ||
+		d.Policy.ReusedIDs == policy.DropReusedIDs {
+		return nil
+	}
+	isAmongFirst := in.continueReuses(d).kept < firstReuses
+	for _, member := range s.Name.Split() {
+		from := in.dests.Find(member)
+		if from == nil || in.hasSpareSpace(dest.DeadLetter{From: from, Message: s.Message}, isAmongFirst) {
+			return nil
+		}
+	}
+	in.warnOfReuse(d, s.Origin, failure.Failure{Text: "message " + s.Message.ID.String() +
+		" is refused, because the dead letter queue has no spare space"})
+	return message.Errorf(message.IllegalState, "a different message has had the same %s within the"+
+		" duplicateWindow of %s, and the dead letter queue has no spare space (%s): give each message"+
+		" an id of its own", d.Policy.DuplicateIDProperty, d.Name, message.IDReused)
+}
+
+// CheckReuses returns the error with which a commit or a prepare must fail, because one of its sends
+// has a reused id and its dead letter would find no spare space. Call ExemptRetries first.
+func (in *Ingress) CheckReuses(sends []*Send) error {
+	for _, s := range sends {
+		if s.identity.isSet && s.note() == reusesID {
+			if err := in.checkReuseSpace(s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // hasSpareSpace reports whether the dead letter of a reused id may be kept although its sender does
 // not wait for space. One of the first messages of a series may take half of what is free, so it
 // never fills a limit.
@@ -162,8 +202,10 @@ func (in *Ingress) deadLetterReused(s *Send, key audit.ID) {
 		}
 		l.From = in.dests.Get(member)
 		h := in.dests.DeadLetterHandler(l)
-		// One member's dead letter must not use up the space for those of the later members.
-		if h != nil && !keepsAll && !isKept && !in.hasSpareSpace(l, series.kept < firstReuses) {
+		// One member's dead letter must not use up the space for those of the later members. A send that
+		// has passed checkReuseSpace is about to be confirmed, so it is kept even if the space has gone.
+		mayDrop := !keepsAll && !isKept && !s.mayRefuseReuse()
+		if h != nil && mayDrop && !in.hasSpareSpace(l, series.kept < firstReuses) {
 			h = nil
 			result = " is dropped, because the dead letter queue has no spare space"
 		}

@@ -18,11 +18,11 @@ import (
 // therefore stores each such producer's sequence window, in the write group of the message, even if
 // the message itself is consumed before it is written. There is one record per producer and
 // destination. It is deleted when the client closes the producer or the connection. Records of
-// clients that vanish are bounded by the policy's maxProducersToAudit once the destination is
-// empty, and by MaxKeptProducers until then.
+// clients that vanish are bounded by MaxKeptProducers for ReturnTime, and for as long as the
+// destination has messages. Afterwards the policy's maxProducersToAudit bounds them.
 
-// MaxKeptProducers is the number of producers beyond which a destination with messages forgets
-// those that are not connected. They take up to 60 MB.
+// MaxKeptProducers is the number of producers beyond which a destination always forgets those that
+// are not connected. They take up to 60 MB.
 const MaxKeptProducers = 1 << 15
 
 // keptDepth is the maxQueueAuditDepth up to which that holds. Fewer producers are kept if their
@@ -170,11 +170,28 @@ func (in *Ingress) keepsProducer(d *dest.Destination, p message.ProducerID) bool
 	if d.Producers.ResenderCount() > most {
 		return false
 	}
+	// A client that has not been seen in this run has lost its connection at the start, at the latest.
+	lostAt := cmp.Or(in.vanished[p.Connection], in.rt.Started)
+	mayReturn := in.rt.Mono()-lostAt < ReturnTime
 	composite := in.stateOf(d).composite
-	if in.hasQueued(d.Name) {
+	if mayReturn || in.hasQueued(d.Name) {
 		return true
 	}
 	return !composite.IsZero() && in.hasQueued(composite)
+}
+
+// noteVanished records when the connection has broken, if a destination audits its producers.
+func (sd *Sender) noteVanished() {
+	if in := sd.in; sd.conn.Opened && in.resenders[sd.conn.ID] != nil {
+		in.vanished[sd.conn.ID] = in.rt.Mono()
+	}
+}
+
+func (in *Ingress) removeResender(p message.ProducerID, d *dest.Destination) {
+	in.resenders.remove(p, d)
+	if in.resenders[p.Connection] == nil {
+		delete(in.vanished, p.Connection)
+	}
 }
 
 // hasQueued reports whether a queue or durable subscription that gets the sends to name has any
@@ -200,7 +217,7 @@ func (in *Ingress) updateResenders(d *dest.Destination, p message.ProducerID, is
 		in.resenders.add(p, d)
 	}
 	for _, evicted := range d.Producers.TakeEvicted() {
-		in.resenders.remove(evicted.Producer, d)
+		in.removeResender(evicted.Producer, d)
 		if evicted.Stored {
 			in.journal.DropProducer(&d.State, evicted.Producer)
 		}
@@ -232,7 +249,7 @@ func (in *Ingress) forgetResenders(d *dest.Destination) {
 		return
 	}
 	for p := range d.Producers.Resenders() {
-		in.resenders.remove(p, d)
+		in.removeResender(p, d)
 	}
 }
 
@@ -240,7 +257,7 @@ func (in *Ingress) forgetResenders(d *dest.Destination) {
 func (in *Ingress) releaseProducer(p message.ProducerID) {
 	byID := func(x, y *dest.Destination) int { return cmp.Compare(x.ID, y.ID) }
 	for _, d := range slices.SortedFunc(maps.Keys(in.resenders[p.Connection][p]), byID) {
-		in.resenders.remove(p, d)
+		in.removeResender(p, d)
 		if d.Producers.Release(p) {
 			in.journal.DropProducer(&d.State, p)
 		}

@@ -17,15 +17,17 @@ import (
 // message that one of them has stored is confirmed and dropped. Any other that may be a duplicate
 // is marked as redelivered.
 //
+// After a crash, the same sends are marked whatever the neighbours say (dedup_crash.go).
+//
 // A message that is dropped leaves no record here. Its original may yet be forwarded to this
 // broker, and must not be dropped in favour of the resend.
 
 const (
 	// resendTime is how long after a failover a client may still be repeating its sends.
 	resendTime = 10 * time.Second
-	// burstTime is how long after the login no send is marked and confirmed. The resends have arrived
+	// BurstTime is how long after the login no send is marked and confirmed. The resends have arrived
 	// by then, and can be told from a new message that follows the confirmation.
-	burstTime = 250 * time.Millisecond
+	BurstTime = 250 * time.Millisecond
 	// markTime is how long the messages of a producer that never waits are marked.
 	markTime = time.Second
 	// maxAskedSends keeps a question about long names within the size of a command.
@@ -51,6 +53,8 @@ type streamState struct {
 	isNew bool
 	// isSettled means that no broker has one of the messages, and so none has those behind it.
 	isSettled bool
+	// followsCrash means that this broker may have delivered the messages before it crashed.
+	followsCrash bool
 	// firstMarked is when the first message was marked; monotonic, 0 before.
 	firstMarked time.Duration
 	last        *Send // the latest send, until isNew is set
@@ -69,7 +73,10 @@ func (st *streamState) endsBefore(m *message.Message, now time.Duration) bool {
 // checkResend is the step that makes a send wait if its client may have sent it to another broker,
 // or if this broker cannot route it yet (flow_start.go).
 func (in *Ingress) checkResend(s *Send) outcome {
-	if !in.rt.Roaming || s.producer == nil || s.Peer != nil {
+	if s.producer == nil || s.Peer != nil {
+		return proceed
+	}
+	if !in.rt.Roaming && len(s.sender.resends.waiting) == 0 && !s.mayFollowCrash() {
 		return proceed
 	}
 	sd := s.sender
@@ -108,7 +115,7 @@ func (sd *Sender) mayRepeat(s *Send) bool {
 		if r.streams == nil {
 			r.streams = map[stream]*streamState{}
 		}
-		st = &streamState{tx: m.Transaction}
+		st = &streamState{tx: m.Transaction, followsCrash: s.mayFollowCrash()}
 		r.streams[key] = st
 	}
 	if st.isNew || st.endsBefore(m, sd.in.rt.Mono()) {
@@ -149,17 +156,24 @@ func (sd *Sender) askAboutResends() {
 		sends[i] = network.ClientSend{Destination: dest.First(s.Name), ID: s.Message.ID}
 	}
 	asked := in.rt.Mono()
-	user := sd.conn.Principal.User
-	in.peering.AskAboutSends(user, sends, haveIDs, func(stored []bool, certain bool) {
+	answered := func(stored []bool, certain bool) {
 		wasSlow := !certain && in.rt.Mono()-asked >= time.Second
 		settle := func() { sd.settleResends(batch, stored, certain, wasSlow) }
-		if left := sd.conn.Since + burstTime - in.rt.Mono(); !certain && left > 0 {
+		mayMark := !certain || slices.ContainsFunc(batch, (*Send).followsCrash)
+		if left := sd.conn.Since + BurstTime - in.rt.Mono(); mayMark && left > 0 {
 			in.rt.After(left, settle)
 		} else {
 			settle()
 		}
-	})
+	}
+	if in.rt.Roaming {
+		in.peering.AskAboutSends(sd.conn.Principal.User, sends, haveIDs, answered)
+	} else {
+		answered(make([]bool, len(sends)), true)
+	}
 }
+
+func (s *Send) followsCrash() bool { return s.stream != nil && s.stream.followsCrash }
 
 // resumeUnasked lets the first waiting sends go on, as far as they need no question.
 func (sd *Sender) resumeUnasked() {
@@ -203,7 +217,7 @@ func (in *Ingress) settleResend(s *Send, stored, certain bool) {
 			s.tx.SendDropped(s, nil)
 		}
 		return
-	case stored || !certain:
+	case stored || !certain || s.followsCrash():
 		s.markRedelivered()
 		s.stream.firstMarked = cmp.Or(s.stream.firstMarked, in.rt.Mono())
 	case in.mayHaveTaken(s): // the next message may have gone to another broker

@@ -53,11 +53,13 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 		return finished
 	}
 	d := s.Dest()
-	if d.IsVirtual() || d.Name != s.Name {
-		if err := in.checkFanOutSize(s); err != nil {
-			s.RefuseFor(d, message.StoreFull, err)
-			return finished
-		}
+	err := in.checkMessageSize(d, s)
+	if err == nil && (d.IsVirtual() || d.Name != s.Name) {
+		err = in.checkFanOutSize(s)
+	}
+	if err != nil {
+		s.RefuseFor(d, message.StoreFull, err)
+		return finished
 	}
 	if d.Name != s.Name {
 		d = in.waitsAt(s)
@@ -342,6 +344,30 @@ func (in *Ingress) checkFanOutSize(s *Send) error {
 		" store accepts %s in one write (%s): send smaller messages, or use a topic with durable"+
 		" subscriptions, which stores each message once",
 		n, plural.Bytes(n*s.Message.Size()), plural.Bytes(limit), message.StoreFull)
+	return s.tooLarge(err)
+}
+
+// minMaxMessageBytes spares usual messages a look at the store's limit, which is never that low.
+const minMaxMessageBytes = 64 << 10
+
+// checkMessageSize returns an error for a message that the store could never write.
+func (in *Ingress) checkMessageSize(d *dest.Destination, s *Send) error {
+	size := s.Message.Size()
+	if size <= minMaxMessageBytes {
+		return nil
+	}
+	limit := in.journal.Storage().Space().MaxMessageBytes
+	if limit == 0 || size <= limit || !s.stores(d) {
+		return nil
+	}
+	return s.tooLarge(message.Errorf(message.Limit, "the message has %s, but the database accepts %s in"+
+		" one transaction (%s): send smaller messages, or raise max_binlog_cache_size or"+
+		" group_replication_transaction_size_limit and restart the broker",
+		plural.Bytes(size), plural.Bytes(limit), message.StoreFull))
+}
+
+// tooLarge returns the error with which a send is refused for its size.
+func (s *Send) tooLarge(err error) error {
 	if s.Peer != nil && s.Peer.Hopwire { // on this class the peer skips the message and continues
 		return &message.Throwable{Class: message.FrameTooBig.Class(), Message: err.Error(),
 			Kind: message.Limit}

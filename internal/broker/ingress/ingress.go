@@ -24,6 +24,7 @@ type Config struct {
 	FailIfNoSpace  bool
 	FailAfter      time.Duration
 	PopulateUserID bool                          // populateJMSXUserID
+	HasCrashed     bool                          // the result of ReadCrashed
 	CreateTemps    bool                          // allowTempAutoCreationOnSend
 	Advisories     bool                          // advisorySupport
 	MaxIDs         int                           // maxDuplicateIds; 0 for DefaultMaxIDs
@@ -84,6 +85,9 @@ type Peering interface {
 	AfterAdvisories(peer message.BrokerID, done func())
 	// RemoteTemp returns a peer's temporary destination and creates its stand-in if necessary.
 	RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination
+	// TrustsLogin reports whether a peer that has logged in with these permissions is known to be a
+	// broker, or could do no more harm as one than as a client.
+	TrustsLogin(permissions *access.Permissions) bool
 	// AwaitedPeer and WhenStarted are the methods of roaming.Network.
 	AwaitedPeer() string
 	WhenStarted(done func())
@@ -117,16 +121,20 @@ type Deps struct {
 type Ingress struct {
 	Events Events
 
-	rt        *core.Runtime
-	cfg       Config
-	journal   *journal.Journal
-	dests     *dest.Registry
-	conns     *conn.Table
-	peers     *peers.Directory
-	access    *access.Control
-	peering   Peering
-	commits   CommitQueue
-	scheduler Scheduler // nil without schedulerSupport
+	rt      *core.Runtime
+	cfg     Config
+	journal *journal.Journal
+	dests   *dest.Registry
+	conns   *conn.Table
+	peers   *peers.Directory
+	access  *access.Control
+	peering Peering
+	commits CommitQueue
+	crashes crashes
+	// vanished has, for the connections in resenders that have broken, when they did; monotonic.
+	vanished map[message.ConnectionID]time.Duration
+
+	scheduler Scheduler // nil with schedulerSupport="false"
 
 	interceptors []Interceptor
 	spare        *Send                  // zeroed and ready for reuse, or nil
@@ -162,7 +170,8 @@ func New(d Deps, c Config) *Ingress {
 		peers: d.Peers, access: d.Access, senders: map[*conn.Conn]*Sender{},
 		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{},
 		replies: newReplies(d.Peers.Count() > 0), skews: map[message.Destination]*Skew{},
-		endedTemps: endedTemps{}}
+		endedTemps: endedTemps{},
+		crashes:    newCrashes(c.HasCrashed), vanished: map[message.ConnectionID]time.Duration{}}
 	d.Dests.Events.Removed.Add(in.forgetResenders)
 	d.Dests.Events.Removed.Add(in.forgetAllIDs)
 	d.Dests.Events.Removed.Add(in.keepRepliesOf)
@@ -192,10 +201,23 @@ func (in *Ingress) BridgePermissions(as *message.Principal,
 func (in *Ingress) Receive(m *message.Message, from network.Peer, done func(error)) {
 	s := in.newSend(m)
 	s.Peer, s.done = &from, done
-	if in.cfg.PopulateUserID && m.UserID == "" && from.As != nil {
+	switch {
+	case !in.cfg.PopulateUserID || from.As == nil:
+	case from.HasLoggedIn:
+		in.SetUserOfPeer(m, from.As.User, s.permissions())
+	case m.UserID == "":
 		m.UserID = from.As.User
 	}
 	in.inspectAndStart(s)
+}
+
+// SetUserOfPeer applies populateJMSXUserID to the message of a peer that has logged in here. Any
+// user can link a broker of their own, whose users have any names. So the message keeps its
+// JMSXUserID only if the peer is trusted.
+func (in *Ingress) SetUserOfPeer(m *message.Message, user string, permissions *access.Permissions) {
+	if in.cfg.PopulateUserID && (m.UserID == "" || !in.peering.TrustsLogin(permissions)) {
+		m.UserID = user
+	}
 }
 
 func (in *Ingress) inspectAndStart(s *Send) {

@@ -24,6 +24,8 @@ type Scheduler interface {
 	Remove(jobID string, done func(from message.Destination, err error))
 	// RemoveAll deletes, for an operator, the jobs that are due in a range of ms since 1970.
 	RemoveAll(fromMs, toMs int64, done func(removed int64, err error))
+	// IsImplicit returns policy.Scheduler.IsImplicit.
+	IsImplicit() bool
 	// Full reports whether jobSchedulerUsage is reached.
 	Full() bool
 	// LimitBytes returns jobSchedulerUsage, or 0 for no limit.
@@ -56,20 +58,21 @@ const (
 // RepeatProperty is how often a scheduled message is repeated. Alone, it schedules nothing.
 const RepeatProperty = "AMQ_SCHEDULED_REPEAT"
 
-// Scheduler returns the scheduler, or nil without schedulerSupport.
+// Scheduler returns the scheduler, or nil with schedulerSupport="false".
 func (in *Ingress) Scheduler() Scheduler { return in.scheduler }
 
 // SetScheduler switches scheduled delivery on.
 func (in *Ingress) SetScheduler(s Scheduler) { in.scheduler = s }
 
 // classify sets the purpose of a send. Only a client's message is refused for impossible values. A
-// peer has confirmed its message already, so that is delivered at once, with a warning.
+// peer has confirmed its message already, so that is delivered at once, with a warning. So is a
+// client's if the file has no schedulerSupport, because ActiveMQ accepts any values then.
 func (in *Ingress) classify(s *Send) (err error) {
 	if in.scheduler == nil {
 		return nil
 	}
 	s.purpose, err = in.scheduler.Classify(s.Message, s.Peer == nil && !s.internal)
-	if s.Peer != nil {
+	if s.Peer != nil || (err != nil && in.scheduler.IsImplicit()) {
 		return nil
 	}
 	return err
@@ -125,17 +128,20 @@ func (in *Ingress) Shortage(d *dest.Destination,
 }
 
 // warnIfScheduled counts a message that asks for scheduled delivery and does not get it, and logs
-// the first one of each destination. A broker without a scheduler leaves peers' messages to the
-// broker that took them from their producer.
+// the first one of each destination. A broker without schedulerSupport="true" leaves peers' messages
+// to the broker that took them from their producer.
 func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
-	if s.internal || s.Peer != nil && in.scheduler == nil || !HasSchedule(s.Message) {
+	if s.internal || !HasSchedule(s.Message) {
+		return
+	}
+	if s.Peer != nil && (in.scheduler == nil || in.scheduler.IsImplicit()) {
 		return
 	}
 	d.CountReason(message.NotScheduled, 1)
-	why := `the broker has no schedulerSupport="true"`
+	why := `the broker has schedulerSupport="false"`
 	if in.scheduler != nil {
 		why = "a peer has forwarded it with a scheduledJobId, as a scheduler has already had it"
-		if _, err := in.scheduler.Classify(s.Message, false); err != nil {
+		if _, err := in.scheduler.Classify(s.Message, s.Peer == nil); err != nil {
 			why = err.Error()
 		}
 	}

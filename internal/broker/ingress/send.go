@@ -249,6 +249,7 @@ func (in *Ingress) deliver(s *Send) outcome {
 		in.deliverToScheduler(s)
 		return finished
 	}
+	in.expectResends(s)
 	putsBefore := in.journal.Puts()
 	first := true
 	in.dests.Resolve(s.Message, in.journal.NextID(), func(t dest.Target) {
@@ -319,11 +320,13 @@ func (s *Send) ResponseRequired() bool { return s.header.ResponseRequired }
 
 // Await implements journal.Waiter. A peer's topic message goes to no client before it is durable.
 // After a crash it could arrive again by any route, and nothing could mark it as redelivered. The
-// same holds for a message with an application's id, which its sender would repeat.
+// same holds for a message with an application's id, which its sender would repeat, and while the
+// store could not yet show a crash (dedup_crash.go).
 func (s *Send) Await(e *queue.Entry) {
 	s.unsafe++
 	e.Arrival = s
-	e.DeliverWhenDurable = (s.Peer != nil && s.Name.IsTopic()) || s.identity.isSet
+	e.DeliverWhenDurable = (s.Peer != nil && s.Name.IsTopic()) || s.identity.isSet ||
+		s.in.crashes.record == recordPending
 	e.MayGoUnwritten = s.identity.isSet
 }
 

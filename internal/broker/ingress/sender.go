@@ -262,7 +262,9 @@ func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 		s.Refuse(err)
 		return
 	}
-	if in.cfg.PopulateUserID && (!c.IsBridge || m.UserID == "") {
+	if c.IsBridge {
+		in.SetUserOfPeer(m, c.Principal.User, c.Permissions)
+	} else if in.cfg.PopulateUserID {
 		m.UserID = c.Principal.User
 	}
 	switch err := in.inspect(s); {
@@ -346,6 +348,10 @@ func (sd *Sender) Disconnected(inOrder bool) {
 			in.dropLoading(sd.dropsWith)
 		}
 		return
+	}
+	if !inOrder {
+		sd.noteVanished()
+		sd.noteSettled()
 	}
 	// No pause holds back a client that has gone, so ever new connections could fill the memory. A
 	// broker that stops accepts none.

@@ -213,10 +213,10 @@ func (j *judge) tempLimits(users *spaceUsers) []Limit {
 
 func (j *judge) schedulerLimits() []Limit {
 	s := j.Ingress.Scheduler()
-	if s == nil {
+	used := j.Journal.JobBytes()
+	if s == nil || (s.IsImplicit() && used == 0) {
 		return nil
 	}
-	used := j.Journal.JobBytes()
 	l := Limit{Kind: SchedulerLimit, Used: used, Limit: s.LimitBytes(), Backlog: used,
 		Release: "remove scheduled messages (hopwire list jobs shows them)"}
 	for _, name := range j.Journal.JobDestinations() {

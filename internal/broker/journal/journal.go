@@ -18,6 +18,7 @@ type Storage interface {
 	Dedup(dest store.DestID, done func(store.DedupState, error))
 	Expired(after *store.ExpiredRef, before int64, limit int, done func([]store.ExpiredRef, error))
 	Jobs(r store.JobRequest, done func(store.JobPage, error))
+	Records(keys []string, done func([]store.Record, error))
 	Space() store.Space
 }
 

@@ -22,6 +22,12 @@ func (j *Journal) DeleteRecord(key string) {
 	j.changeRecord(&store.Op{Kind: store.DeleteRecord, Name: key})
 }
 
+// ReadRecords reads some records when the changes that have been collected so far are durable. A
+// caller that stores what it has read therefore reads no faster than the disk writes.
+func (j *Journal) ReadRecords(keys []string, done func([]store.Record, error)) {
+	j.WhenDurable(func() { j.storage.Records(keys, done) })
+}
+
 // RestoreRecords reads the records of failed deliveries, the gaps of covers, pauses, spans and
 // moved jobs. It deletes those that are unreadable or obsolete. find returns a destination, or nil.
 func (j *Journal) RestoreRecords(all []store.Record, find func(store.DestID) *State) {

@@ -77,3 +77,9 @@ func Delete[T Numbered](list *[]T, x T) bool {
 	}
 	return found
 }
+
+// Has reports whether a list that is sorted by number contains x.
+func Has[T Numbered](list []T, x T) bool {
+	_, found := search(list, x)
+	return found
+}

@@ -82,15 +82,15 @@ func (k *Buffer) Add(m *message.Message, now time.Duration) {
 // Retain sets the retained message. nil clears it.
 func (k *Buffer) Retain(m *message.Message) { k.image = m }
 
-// Retained returns the retained message, or nil.
+// Retained returns the retained message, which may be paged out, or nil.
 func (k *Buffer) Retained() *message.Message { return k.image }
 
 // Len returns the number of messages, without the retained one.
 func (k *Buffer) Len() int { return len(k.kept) - k.start }
 
-// Bytes returns the size of all messages, including the retained one.
+// Bytes returns the size of all messages, including the retained one unless it is paged out.
 func (k *Buffer) Bytes() int64 {
-	if k.image != nil {
+	if k.image != nil && !IsPagedOut(k.image) {
 		return k.sum + k.image.Size()
 	}
 	return k.sum
@@ -148,12 +148,12 @@ func (k *Buffer) Expire(wall int64) (n int64) {
 }
 
 // Shed frees at least the given bytes if it can, by dropping the oldest messages and finally the
-// retained one. It returns the number dropped.
+// retained one, unless that is paged out. It returns the number dropped.
 func (k *Buffer) Shed(bytes int64) (n int64) {
 	for ; bytes > 0 && k.Len() > 0; n++ {
 		bytes -= k.pop()
 	}
-	if bytes > 0 && k.image != nil {
+	if bytes > 0 && k.image != nil && !IsPagedOut(k.image) {
 		k.image = nil
 		n++
 	}

@@ -129,7 +129,7 @@ func TestShedDropsTheOldestFirstAndTheRetainedMessageLast(t *testing.T) {
 	for n := range int64(3) {
 		k.Add(mail(n, 0), 0)
 	}
-	k.Retain(mail(9, 0))
+	k.Retain(mail(9, 1))
 	for _, c := range []struct {
 		bytes, want int64
 		left        string
@@ -144,7 +144,7 @@ func TestShedDropsTheOldestFirstAndTheRetainedMessageLast(t *testing.T) {
 func TestTheRetainedMessageIsNotDeliveredTwice(t *testing.T) {
 	k := New(policy.NewRecovery(policy.RecoverFixedCount))
 	k.Add(mail(1, 0), 0)
-	k.Retain(mail(2, 0))
+	k.Retain(mail(2, 1))
 	k.Add(mail(2, 0), 0)
 	k.Add(mail(3, 0), 0)
 	check(t, k, "retained", "[2] 1 3")

@@ -53,3 +53,14 @@ func Unmark(m *message.Message) (plain, image *message.Message, err error) {
 	}
 	return plain, image, nil
 }
+
+// PagedOut returns what stays in memory of a retained message whose body is only in the store: the
+// headers that identify it and say when it expires.
+func PagedOut(m *message.Message) *message.Message {
+	return &message.Message{ID: m.ID, Destination: m.Destination, Persistent: m.Persistent,
+		Expiration: m.Expiration, BrokerInTime: m.BrokerInTime, BrokerSequence: m.BrokerSequence}
+}
+
+// IsPagedOut reports whether a topic's retained message is a result of PagedOut. Any other retained
+// message has a body, because a message without one clears the topic.
+func IsPagedOut(m *message.Message) bool { return len(m.Content) == 0 }

@@ -21,6 +21,7 @@ type txStart struct {
 	// then too, because a client's threads overtake each other.
 	mayBeReplayed bool
 	lastProducer  message.ProducerID // of its last send, if mayBeReplayed
+	lastConsumer  message.ConsumerID // of its last acknowledgement
 	// harmless counts the missing ids that were not its acknowledgements. The JMS client sends those
 	// directly before the commit, and so after the last send.
 	harmless int32
@@ -61,6 +62,9 @@ func (s *Set) followReplay(cmd message.Command) {
 	switch cmd := cmd.(type) {
 	case *message.MessageAck:
 		s.commands.pastReplay = true
+		if tx := s.open[cmd.Transaction]; tx != nil {
+			tx.start.lastConsumer = cmd.Consumer
+		}
 	case *message.TransactionInfo:
 		if cmd.Type == message.CommitOnePhase {
 			s.commands.pastReplay = true
@@ -109,20 +113,28 @@ func (s *Set) missingIDs(tx *Tx, latest int32) int32 {
 	return latest - tx.start.id - s.commandsSince(tx)
 }
 
-// checkComplete marks a transaction rollback-only if it has no acknowledgements, and may have lost
-// them. cmd is its commit or prepare.
+// checkComplete marks a transaction rollback-only if it may have lost acknowledgements. cmd is its
+// commit or prepare.
 func (s *Set) checkComplete(tx *Tx, cmd *message.TransactionInfo) {
 	isCounted := s.conn.Info.FailoverReconnect && tx.owner == s && tx.start.id > 0
-	if !isCounted || tx.hasAcks() || tx.failure != nil {
+	if !isCounted || tx.failure != nil || s.missingIDs(tx, cmd.CommandID) <= tx.start.harmless {
 		return
 	}
-	if s.missingIDs(tx, cmd.CommandID) <= tx.start.harmless {
-		return
-	}
-	// The missing commands may be those of other sessions. A session without a consumer has
-	// acknowledged nothing, so its sends survive the failover.
-	isEmpty := len(tx.sends)+len(tx.waiting) == 0
-	if isEmpty || (tx.start.mayBeReplayed && s.consumes(tx.start.lastProducer.SessionID())) {
+	if s.mayLackAcks(tx) {
 		tx.failure = message.Errorf(message.RolledBack, "its acknowledgements were lost in a failover")
 	}
+}
+
+// mayLackAcks reports whether the ids that are missing in a transaction may be those of its
+// acknowledgements. They may also be those of other sessions' commands.
+func (s *Set) mayLackAcks(tx *Tx) bool {
+	switch {
+	case tx.hasAcks():
+		// Each consumer acknowledges with one command, so a session's only consumer has lost nothing.
+		return tx.start.mayBeReplayed && s.consumerCount(tx.start.lastConsumer.SessionID()) > 1
+	case len(tx.sends)+len(tx.waiting) == 0:
+		return true
+	}
+	// A session without a consumer has acknowledged nothing, so its sends survive the failover.
+	return tx.start.mayBeReplayed && s.consumerCount(tx.start.lastProducer.SessionID()) > 0
 }

@@ -9,7 +9,7 @@ import (
 
 // MayAcknowledge implements ingress.Transaction.
 func (tx *Tx) MayAcknowledge(s *ingress.Send) bool {
-	return tx.branch != nil || tx.owner.consumes(s.Message.Producer.SessionID())
+	return tx.branch != nil || tx.owner.consumerCount(s.Message.Producer.SessionID()) > 0
 }
 
 func (tx *Tx) hasAcks() bool {
@@ -30,6 +30,19 @@ func (tx *Tx) awaitsNeighbours() bool {
 	in := tx.m.ingress
 	return in.HasWindows() && !tx.hasAcks() &&
 		in.AskAboutTransaction(&tx.ids, tx.sends, tx.resumePending)
+}
+
+// checkReusedIDs marks the transaction rollback-only if it has a send with a reused id that could
+// not be kept as a dead letter.
+func (tx *Tx) checkReusedIDs() {
+	in := tx.m.ingress
+	if !in.HasWindows() || tx.failure != nil || tx.isChunk() {
+		return
+	}
+	if len(tx.consumers) > 0 {
+		in.ExemptRetries(tx.sends, tx.acked)
+	}
+	tx.failure = in.CheckReuses(tx.sends)
 }
 
 // dropIfRepeated returns the sends that a commit or a prepare must write, given those that are in

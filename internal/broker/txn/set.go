@@ -14,20 +14,21 @@ import (
 // Set holds the transactions of one connection and executes its transaction commands. It implements
 // consumer.Transactions and ingress.Transactions.
 type Set struct {
-	m        *Manager
-	conn     *conn.Conn
-	open     map[message.TransactionID]*Tx   // begun by this connection and not prepared
-	branches map[*Tx]bool                    // XA branches that it has begun, joined or prepared
-	local    int                             // the local transactions in open
-	refused  map[message.TransactionID]error // begins beyond Config.Limits; see limits.go
-	commands commandCount
-	consumes func(message.SessionID) bool
+	m             *Manager
+	conn          *conn.Conn
+	open          map[message.TransactionID]*Tx   // begun by this connection and not prepared
+	branches      map[*Tx]bool                    // XA branches that it has begun, joined or prepared
+	local         int                             // the local transactions in open
+	refused       map[message.TransactionID]error // begins beyond Config.Limits; see limits.go
+	commands      commandCount
+	consumerCount func(message.SessionID) int
 }
 
-// NewSet creates the empty set of a new connection. consumes reports whether one of its sessions
-// has a consumer; it is called only for a client that has failed over.
-func (m *Manager) NewSet(c *conn.Conn, consumes func(message.SessionID) bool) *Set {
-	return &Set{m: m, conn: c, open: map[message.TransactionID]*Tx{}, consumes: consumes}
+// NewSet creates the empty set of a new connection. consumerCount returns how many consumers one of
+// its sessions has.
+func (m *Manager) NewSet(c *conn.Conn, consumerCount func(message.SessionID) int) *Set {
+	return &Set{m: m, conn: c, open: map[message.TransactionID]*Tx{},
+		consumerCount: consumerCount}
 }
 
 // find returns a local transaction of this connection, or any XA branch that its user may use.

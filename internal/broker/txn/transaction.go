@@ -253,7 +253,7 @@ func (tx *Tx) commit(done func(error)) {
 	if tx.awaitSends(retry) {
 		return
 	}
-	if tx.failure != nil {
+	if tx.checkReusedIDs(); tx.failure != nil {
 		tx.rollback()
 		done(tx.rollbackOnlyError())
 		return

@@ -318,10 +318,10 @@ func (tx *Tx) prepare(done func(vote int32, err error)) {
 		}
 		tx.prepare(done)
 	}
-	switch {
-	case tx.awaitSends(retry):
+	if tx.awaitSends(retry) {
 		return
-	case tx.failure != nil:
+	}
+	if tx.checkReusedIDs(); tx.failure != nil {
 		tx.rollback()
 		done(0, tx.rollbackOnlyError())
 		return

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
@@ -62,7 +63,8 @@ type transferArgs struct {
 	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME."`
 }
 
-func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action) error {
+func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action,
+	force bool) error {
 	r, err := c.request(action, c.ExistingName(ctx, c.From))
 	if err != nil {
 		return err
@@ -72,15 +74,19 @@ func (c *transferArgs) run(ctx context.Context, s *command.Streams, action opera
 		return err
 	}
 	r.To = to.String()
+	r.Force = force
 	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
 }
 
 // Move is hopwire move.
-type Move struct{ transferArgs }
+type Move struct {
+	transferArgs
+	Force bool `short:"f" help:"Move to a topic even if its subscribers' selectors are not known."`
+}
 
 // Run moves messages.
 func (c *Move) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, operate.Move)
+	return c.run(ctx, s, operate.Move, c.Force)
 }
 
 // Copy is hopwire copy.
@@ -88,7 +94,7 @@ type Copy struct{ transferArgs }
 
 // Run copies messages.
 func (c *Copy) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, operate.Copy)
+	return c.run(ctx, s, operate.Copy, false)
 }
 
 // Retry is hopwire retry.
@@ -200,7 +206,9 @@ func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 			fmt.Sprintf("%d that did not come from another queue (use hopwire move; a move to a topic"+
 				" reaches all of its subscribers again)", x.NotRetried)),
 		command.TextIf(x.Rejected > 0,
-			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)),
+			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)+
+				command.TextIf(strings.HasPrefix(r.To, "topic://") && !r.Force,
+					" (for subscribers that are not on this broker or a linked neighbour, add --force)")),
 		command.TextIf(x.Unreadable > 0, fmt.Sprintf("%d whose body cannot be searched", x.Unreadable)))
 	return text + command.TextIf(left != "", "; not "+verb+": "+left)
 }

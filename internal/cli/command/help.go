@@ -290,7 +290,7 @@ MQTT sessions move to a peer. It then lists what stays in the store, and exits w
 anything. Otherwise the other brokers retire it. It is safe to run again with the same peer.
 
 Scheduled messages and the redeliveryPlugin's retries move too, with their ids and times. The peer
-needs schedulerSupport.`,
+must not have schedulerSupport="false".`,
 	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and
 has all bridges running that it dials, and keeps no orphaned subscription for a connected peer.
 Otherwise it prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoScheduler means that the new broker cannot take scheduled messages.
-var ErrNoScheduler = errors.New(`it has no schedulerSupport="true"`)
+var ErrNoScheduler = errors.New(`it has no scheduler; set schedulerSupport="true"`)
 
 // HandOverJobs moves the scheduled messages of a Hopwire broker in its last run to another Hopwire
 // broker, and calls moved for each. It can be interrupted and repeated, because the new broker

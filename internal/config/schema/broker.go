@@ -140,8 +140,9 @@ var brokerAttributes = slices.Concat([]Attribute{
 	attr("peerGroups", Text, "", Supported, "the groups, separated by commas, whose users may "+
 		"connect as another broker's bridge. Without it, every user may").own(),
 	attr("rejectDurableConsumers", Bool, "false", Supported, "refuses durable subscriptions"),
-	attr("schedulerSupport", Bool, "false", Supported,
-		"delivers messages with AMQ_SCHEDULED_* properties when they are due"),
+	attr("schedulerSupport", Bool, "", Supported,
+		"delivers messages with AMQ_SCHEDULED_* properties when they are due. Without the attribute, "+
+			"that holds only for the valid requests of this broker's own clients"),
 	attr("schedulerDirectory", Text, "", NoEffect, inTheStore),
 	attr("schedulerDirectoryFile", Text, "", NoEffect, inTheStore),
 	attr("maxSchedulerRepeatAllowed", Int, "1000", Supported,
@@ -157,7 +158,8 @@ var brokerAttributes = slices.Concat([]Attribute{
 	attr("timeBeforePurgeTempDestinations", Millis, "5000", NoEffect,
 		"temporary destinations are not cached"),
 	attr("populateJMSXUserID", Bool, "false", Supported,
-		"sets JMSXUserID to the sender's user name. A message from a peer keeps the one that it has"),
+		"sets JMSXUserID to the sender's user name. A message from a trusted peer keeps the one that "+
+			"it has"),
 	attr("useAuthenticatedPrincipalForJMSXUserID", Bool, "false", Supported,
 		"after a certificate login, JMSXUserID is the user's name and not the certificate's subject"),
 	attr("monitorConnectionSplits", Bool, "false", Supported,

@@ -34,7 +34,7 @@ func oldStore(name, doc, directory string, more ...Attribute) *Element {
 	return &Element{Name: name, Open: true, Doc: doc + inItsPlace,
 		Attributes: append([]Attribute{
 			attr(directory, Text, "", Supported, "the directory of the old store"),
-			attr("lockKeepAlivePeriod", Millis, "0", Supported, "as for kahaDB"),
+			attr("lockKeepAlivePeriod", Millis, "", Supported, "as for kahaDB"),
 		}, more...),
 		Properties: []Property{one("locker", Supported, "as for kahaDB",
 			slices.Concat([]string{"shared-file-locker"}, databaseLockers)...)}}

@@ -300,9 +300,10 @@ var policyAttributes = []Attribute{
 	attr("messageGroupMapFactoryType", Text, "cached", Supported, "how owners of message groups are "+
 		"remembered: cached?cacheSize=N, bucket?bucketCount=N&cacheSize=N, or simple"),
 	attr("enableAudit", Bool, "true", Supported, "detects and drops duplicate messages"),
-	attr("maxProducersToAudit", Int, "64", Supported,
+	attr("maxProducersToAudit", Int, "1024", Supported,
 		"how many producers duplicate detection remembers. A failover: producer also stays while it "+
-			"is open or the destination has messages").from(0),
+			"is open or the destination has messages, and for ten minutes after its connection has "+
+			"broken. ActiveMQ's default is 64").from(0),
 	attr("maxQueueAuditDepth", Int, "10000", Supported,
 		"how many messages of each producer duplicate detection remembers. An older resend is "+
 			"searched for among the queued messages").from(0),

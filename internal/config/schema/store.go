@@ -56,8 +56,9 @@ var storeElements = []*Element{
 				"<compositeQueue>").strictOnly()),
 			missing("useLock", Bool, "true", differs("the store is always locked, so a second broker waits",
 				"give each broker a directory of its own")),
-			attr("lockKeepAlivePeriod", Millis, "0", Supported, "how often the master checks that it still "+
-				"holds the store's lock file. It stops if it does not. 0 turns the check off"),
+			attr("lockKeepAlivePeriod", Millis, "", Supported, "how often the master checks that it still "+
+				"holds the store's lock file. It stops if it does not. The default is 2000 on a network file "+
+				"system, and otherwise 0, which turns the check off"),
 			attr("maxFailoverProducersToTrack", Int, "", NoEffect,
 				"maxProducersToAudit of the destination's policyEntry applies").from(0),
 			attr("failoverProducersAuditDepth", Int, "", NoEffect,

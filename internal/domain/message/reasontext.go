@@ -264,7 +264,8 @@ var connectionReasons = []ReasonText{
 		"Every refusal is counted for the broker and for the destination. On a bridge, its user may" +
 			" not read or create the destination here; the bridge retries after 1 s, doubling to 60 s." +
 			" On a wildcard durable subscription, the messages wait for another member of a shared" +
-			" subscription, or were kept before the subscription had a recorded user."},
+			" subscription, were kept before the subscription had a recorded user, or wait until a" +
+			" withdrawn permission is granted again."},
 	{PasswordChanged, "a connection logged in with a password that is no longer valid",
 		"give these clients the new password and restart them, or restore the old password",
 		"They work until they have to reconnect. The broker cannot see a change in an LDAP directory."},
@@ -350,8 +351,8 @@ var discardReasons = []ReasonText{
 			` hopwire retry QUEUE. If only its repeats differ, set sendReusedIdToDLQ="false"`,
 		"The id is within its [`duplicateWindow`](../messaging/duplicates.md#one-id-for-two-messages)," +
 			" but the body is different. The send is confirmed, and the message becomes a dead letter." +
-			" Once the dead letter queue has no spare space, all but a destination's first three such" +
-			" messages are dropped, unless you set `sendReusedIdToDLQ=\"true\"`."},
+			" Once the dead letter queue has no spare space, such sends fail after a destination's first" +
+			" three, unless you set `sendReusedIdToDLQ=\"true\"`."},
 	{PendingLimit, "messages for a slow topic consumer were evicted",
 		"raise the limit of the pendingMessageLimitStrategy, or use a durable subscription",
 		"The `messageEvictionStrategy` chooses the messages. They go to the dead letter queue if its" +
@@ -366,9 +367,9 @@ var discardReasons = []ReasonText{
 	{NotScheduled, "a scheduled message was delivered at once",
 		`set schedulerSupport="true"; the log has the cause`,
 		"A message with `AMQ_SCHEDULED_DELAY`, `AMQ_SCHEDULED_PERIOD` or `AMQ_SCHEDULED_CRON` is" +
-			" delivered immediately and only once if the broker has no scheduler, or if a peer forwards" +
-			" it with a `scheduledJobId` or with impossible values. The first one on each" +
-			" destination is logged."},
+			" delivered immediately and only once if the broker has `schedulerSupport=\"false\"`, if its" +
+			" values are impossible and the broker does not refuse it, or if a peer forwards it with a" +
+			" `scheduledJobId`. The first one on each destination is logged."},
 	{Unsubscribed, "the messages were deleted with their durable subscription", "",
 		"The client unsubscribed or changed its selector or topic, the topic was removed, or" +
 			" `hopwire remove-durable` was run. The log says which."},

@@ -120,6 +120,13 @@ type Skipper interface {
 	Skips(m *message.Message, hasLeft func(DurableKey) bool) bool
 }
 
+// SubscriberSet is an optional interface of the Sink of a topic's subscription.
+type SubscriberSet interface {
+	// HasSubscriberFor reports whether a client on the peer itself is known to select a message. The
+	// selectors of the subscribers beyond the peer are not known.
+	HasSubscriberFor(m *message.Message) bool
+}
+
 // ConsumerSet is an optional interface of a Sink that knows its consumers' ids.
 type ConsumerSet interface {
 	// All reports whether match is true for every remote consumer. If so, the queue is dispatched
@@ -223,6 +230,8 @@ type Peer struct {
 	OneHop bool
 	// As is the local user whose permissions limit the peer's sends; nil means no limit.
 	As *message.Principal
+	// HasLoggedIn means that the peer has opened a duplex bridge, with As as its login.
+	HasLoggedIn bool
 }
 
 // Event is a bridge's notification to the local broker.

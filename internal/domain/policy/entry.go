@@ -28,7 +28,7 @@ type Entry struct {
 
 	// EnableAudit suppresses duplicates in cursors; default true.
 	EnableAudit bool
-	// MaxProducersToAudit is how many producers an audit remembers; default 64, 1024 without entry.
+	// MaxProducersToAudit is how many producers an audit remembers; default 1024.
 	MaxProducersToAudit int
 	// MaxQueueAuditDepth is how many messages of each producer a queue's audit remembers; default
 	// 10000, 2048 without entry.
@@ -206,7 +206,7 @@ func NewEntry() *Entry {
 		GC:                  GC{After: time.Minute},
 		EnableAudit:         true,
 		DuplicateIDProperty: DefaultIDProperty,
-		MaxProducersToAudit: 64,
+		MaxProducersToAudit: 1024,
 		MaxQueueAuditDepth:  10000,
 		MaxAuditDepth:       10000,
 		MaxDestinations:     -1,

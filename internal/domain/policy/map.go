@@ -24,7 +24,6 @@ var unconfigured = newUnconfigured()
 func newUnconfigured() *Entry {
 	e := NewEntry()
 	e.Configured = false
-	e.MaxProducersToAudit = 1024
 	e.MaxAuditDepth = 2048
 	e.MaxQueueAuditDepth = 2048
 	e.MaxBrowsePageSize = 0

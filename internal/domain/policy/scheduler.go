@@ -12,6 +12,9 @@ type Scheduler struct {
 	LimitBytes int64          // jobSchedulerUsage; 0 is no limit
 	Zone       *time.Location // of cron entries; nil is UTC
 	Redelivery *Redelivery    // redeliveryPlugin; nil without
+	// IsImplicit means that the file has no schedulerSupport. The broker then schedules only the valid
+	// requests of its own clients, and delivers all other messages at once, as ActiveMQ would.
+	IsImplicit bool
 	// IsLeaving is set by hopwire hand-over, and by no file. The jobs then wait to be moved.
 	IsLeaving bool
 }

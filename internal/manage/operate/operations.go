@@ -194,6 +194,9 @@ type MessageRequest struct {
 	Selector string   `json:"selector,omitempty"`
 	IDs      []string `json:"ids,omitempty"`
 	Limit    int64    `json:"limit,omitempty"` // at most this many; 0 is all
+	// Force makes Move send messages to a topic even if no subscriber is known to select them, provided
+	// that a bridge leads to subscribers that may.
+	Force bool `json:"force,omitempty"`
 	MessageFilter
 	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers hold, as
 	// ActiveMQ's MBeans do. The JSON API cannot set it.

@@ -184,7 +184,7 @@ func dump(t testing.TB, st store.Store) (lines []string) {
 			add("job %v %d %d %d %s", j.JobKey, j.Kind, j.Fired, j.Subscription, whole(j.Message))
 		}
 	}
-	records, err := st.Records()
+	records, err := store.AllRecords(st)
 	must.OK(t, err)
 	for _, r := range records {
 		add("record %q %q %s", r.Key, r.Value, whole(r.Message))

@@ -124,7 +124,7 @@ func begin(out *batcher) error {
 	if err != nil {
 		return err
 	}
-	records, err := old.Records()
+	records, err := store.RecordKeys(old)
 	if err != nil {
 		return err
 	}
@@ -139,8 +139,8 @@ func begin(out *batcher) error {
 		out.add(store.Op{Kind: store.PutMeta, Name: name})
 	}
 	out.add(store.Op{Kind: store.PutMeta, Name: metaUnfinished, Value: []byte("1")})
-	for _, r := range records {
-		out.add(store.Op{Kind: store.DeleteRecord, Name: r.Key})
+	for _, key := range records {
+		out.add(store.Op{Kind: store.DeleteRecord, Name: key})
 	}
 	for _, total := range totals {
 		err := eachJobPage(out.ctx, old, total.Destination, func(page *store.JobPage) error {

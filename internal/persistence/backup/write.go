@@ -336,18 +336,14 @@ func (x *writer) writeJobs() error {
 	return nil
 }
 
-func (x *writer) writeRecords() error {
-	records, err := x.from.Records()
-	for i := 0; i < len(records) && err == nil; i++ {
-		r := &records[i]
-		if r.Damage != nil {
-			err = x.writeLoss(fmt.Sprintf("record %q", r.Key), 0, r.Damage)
-			continue
-		}
-		m := cmp.Or(r.Message, &message.Message{})
-		x.buf, x.scratch = record.AppendKeyed(x.buf.begin(kindRecord).text(r.Key), x.scratch, r.Value,
-			r.Message)
-		err = x.out.frame(x.buf, m.Properties, m.Content)
+func (x *writer) writeRecord(r store.Record) error {
+	if r.Damage != nil {
+		return x.writeLoss(fmt.Sprintf("record %q", r.Key), 0, r.Damage)
 	}
-	return err
+	m := cmp.Or(r.Message, &message.Message{})
+	x.buf, x.scratch = record.AppendKeyed(x.buf.begin(kindRecord).text(r.Key), x.scratch, r.Value,
+		r.Message)
+	return x.out.frame(x.buf, m.Properties, m.Content)
 }
+
+func (x *writer) writeRecords() error { return x.from.EachRecord(x.writeRecord) }

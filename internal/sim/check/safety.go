@@ -245,8 +245,8 @@ func forwardsAhead(o *options.Options) bool { return o.ForwardAhead }
 func routes(o *options.Options) bool { return o.Routed }
 
 // redeliveryChecker verifies that a message which an application may have seen before is marked as
-// redelivered. There are two exceptions. To a restarted broker, a producer's resend is a new
-// message. A stale delivery was dispatched before the others.
+// redelivered. There are two exceptions. To a restarted broker without a store, a producer's resend
+// is a new message. A stale delivery was dispatched before the others.
 type redeliveryChecker struct{ baseChecker }
 
 func (c redeliveryChecker) delivered(d *sim.Delivery) {
@@ -254,7 +254,7 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 	if d.Redelivery > 0 || d.Stale || !h.Origin.Persistent {
 		return
 	}
-	repeats := c.countRepeats(d, func(o *sim.Delivery) bool { return !isResentAfterRestart(o) })
+	repeats := c.countRepeats(d, func(o *sim.Delivery) bool { return !isResentWithoutStore(o) })
 	forgets := func(n *sim.Node) bool {
 		return n.Policy(h.Dest).ForgetsDeliveries && n.EndedSince(h.Origin.Sent)
 	}
@@ -278,11 +278,11 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 	}
 }
 
-// isResentAfterRestart reports whether a producer has resent a message to a broker that has ended
-// since a delivery. That broker may have dispatched the message before it was on disk.
-func isResentAfterRestart(earlier *sim.Delivery) bool {
+// isResentWithoutStore reports whether a producer has resent a message to a broker without a store
+// that has ended since a delivery. That broker cannot know of its earlier run.
+func isResentWithoutStore(earlier *sim.Delivery) bool {
 	h := earlier.History.Origin
-	return h.Resent && h.At.EndedSince(earlier.Dispatched)
+	return h.Resent && !h.At.Stores() && h.At.EndedSince(earlier.Dispatched)
 }
 
 // countChecker verifies that a redelivery count is no higher than a message's history explains.

@@ -44,7 +44,7 @@ func (s *Script) pauseQueue(l line, n *sim.Node) error {
 // transfer moves a queue's messages to another destination, as hopwire move does.
 func (s *Script) transfer(l line, n *sim.Node) error {
 	request := admin.Request{Action: admin.Move, Queue: destination(l.word(1)),
-		To: destination(l.word(2))}
+		To: destination(l.word(2)), Force: l.has("force")}
 	s.apply(n, request, func(r admin.Result) {
 		s.printf("moved %d, left %d that nobody selects", r.Done, r.Rejected)
 	})

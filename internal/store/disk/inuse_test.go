@@ -42,7 +42,7 @@ func TestAReaderOfTheFormatFileDelaysNoWrite(t *testing.T) {
 		must.OK(t, s.Close())
 		if reading.Load() {
 			s = must.Get(disk.Open(t.Context(), o))(t)
-			if records := must.Get(s.Records())(t); len(records) != 1 {
+			if records := must.Get(store.AllRecords(s))(t); len(records) != 1 {
 				t.Errorf("with the old format file the store has the records %v", records)
 			}
 			must.OK(t, s.Close())

@@ -48,14 +48,26 @@ func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
 	}
 }
 
+// networkLockPeriod is the period of the check on a network file system, unless the user sets one.
+const networkLockPeriod = 2 * time.Second
+
+// lockPeriod returns how often the store checks its lock, or 0 for never.
+func (o *Options) lockPeriod(isOnNetwork func(dir string) bool) time.Duration {
+	if o.LockKeepAlive == 0 && o.ChecksNetworkLock && isOnNetwork(o.Dir) {
+		return networkLockPeriod
+	}
+	return o.LockKeepAlive
+}
+
 // outlastHolder waits until a previous holder that lost the lock has noticed. It releases the lock
 // if the wait is cancelled.
 func (o *Options) outlastHolder(ctx context.Context, lock io.Closer) error {
-	if o.LockKeepAlive <= 0 {
+	period := o.lockPeriod(integrity.IsOnNetwork)
+	if period <= 0 {
 		return nil
 	}
 	select {
-	case <-time.After(o.LockKeepAlive):
+	case <-time.After(period):
 		return nil
 	case <-ctx.Done():
 		_ = lock.Close() // nothing was written under the lock
@@ -77,10 +89,11 @@ type checkedLock interface{ Check() error }
 // without any error, and a slave then takes over the same files.
 func (s *Store) keepLockAlive(ctx context.Context) error {
 	lock, ok := s.lock.(checkedLock)
-	if !ok || s.opts.LockKeepAlive <= 0 {
+	period := s.opts.lockPeriod(integrity.IsOnNetwork)
+	if !ok || period <= 0 {
 		return nil
 	}
-	tick := time.NewTicker(s.opts.LockKeepAlive)
+	tick := time.NewTicker(period)
 	defer tick.Stop()
 	for {
 		select {

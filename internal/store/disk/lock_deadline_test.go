@@ -52,3 +52,20 @@ func TestAStoreStopsIfTheCheckOfItsLockMissesTheDeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLockIsCheckedByDefaultOnlyOnANetworkFileSystem(t *testing.T) {
+	for _, c := range []struct {
+		options     Options
+		isOnNetwork bool
+		want        time.Duration
+	}{
+		{Options{ChecksNetworkLock: true}, true, networkLockPeriod},
+		{Options{ChecksNetworkLock: true}, false, 0},
+		{Options{}, true, 0},
+		{Options{LockKeepAlive: time.Minute}, true, time.Minute},
+	} {
+		if got := c.options.lockPeriod(func(string) bool { return c.isOnNetwork }); got != c.want {
+			t.Errorf("%+v: the period is %v", c, got)
+		}
+	}
+}

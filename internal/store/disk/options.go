@@ -33,6 +33,8 @@ type Options struct {
 	// that had to wait for the lock waits one period more, so that the previous holder has noticed.
 	// It has no effect if FS is set.
 	LockKeepAlive time.Duration
+	// ChecksNetworkLock replaces a LockKeepAlive of 0 with 2 s if Dir is on a network file system.
+	ChecksNetworkLock bool
 
 	// ReserveBytes is the free disk space below which the store reports Full. The default is 64 MiB or
 	// an eighth of the file system, whichever is smaller; negative means none. Deletes and writes that

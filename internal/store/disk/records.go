@@ -20,29 +20,57 @@ func (a *applier) deleteRecord(key string) {
 	a.delete(a.key)
 }
 
+// EachRecord implements store.Store.
+func (s *Store) EachRecord(f func(store.Record) error) error {
+	_, err := whileOpen(s, func() (struct{}, error) {
+		return struct{}{}, s.scanRecords(s.db, s.currentFormat(), f)
+	})
+	return err
+}
+
+func (s *Store) scanRecords(from pebble.Reader, format int, f func(store.Record) error) error {
+	// A store without records must not fail here because of damage to the neighbouring keys.
+	if format < formatRecords {
+		return nil
+	}
+	_, err := readKind(s, from, keys.KindRecord, func(key, value []byte) (struct{}, error) {
+		return struct{}{}, f(s.decodeRecord(string(key[1:]), value))
+	})
+	return err
+}
+
 // Records implements store.Store.
-func (s *Store) Records() ([]store.Record, error) {
-	return whileOpen(s, func() ([]store.Record, error) {
-		return s.readRecords(s.db, s.currentFormat())
+func (s *Store) Records(names []string) ([]store.Record, error) {
+	return whileOpen(s, func() (found []store.Record, err error) {
+		for _, name := range names {
+			value, err := s.get(s.db, keys.Record(nil, name))
+			if err != nil {
+				return nil, err
+			}
+			if value != nil {
+				found = append(found, s.decodeRecord(name, value))
+			}
+		}
+		return found, nil
 	})
 }
 
-func (s *Store) readRecords(from pebble.Reader, format int) ([]store.Record, error) {
-	// A store without records must not fail here because of damage to the neighbouring keys.
-	if format < formatRecords {
-		return nil, nil
+func (s *Store) decodeRecord(key string, value []byte) store.Record {
+	r, err := record.DecodeKeyed(key, value)
+	if err != nil {
+		r.Damage = s.corrupt("a retained message or an MQTT session", err)
 	}
-	return readKind(s, from, keys.KindRecord, func(key, value []byte) (store.Record, error) {
-		r, err := record.DecodeKeyed(string(key[1:]), value)
-		if err != nil {
-			r.Damage = s.corrupt("a retained message or an MQTT session", err)
-		}
-		return r, nil
-	})
+	return r
+}
+
+// EachRecord implements store.Store. A temp store is given no records.
+func (p *TempStore) EachRecord(func(store.Record) error) error {
+	_, err := p.opened()
+	return err
 }
 
 // Records implements store.Store. A temp store is given no records.
-func (p *TempStore) Records() ([]store.Record, error) {
+func (p *TempStore) Records([]string) ([]store.Record, error) {
 	_, err := p.opened()
 	return nil, err
 }

@@ -90,9 +90,12 @@ func (v *snapshot) Meta(name string) ([]byte, error) {
 	return readSnapshot(v, func() ([]byte, error) { return v.s.get(v.snap, keys.Meta(name)) })
 }
 
-// Records implements store.Snapshot.
-func (v *snapshot) Records() ([]store.Record, error) {
-	return readSnapshot(v, func() ([]store.Record, error) { return v.s.readRecords(v.snap, v.format) })
+// EachRecord implements store.Snapshot.
+func (v *snapshot) EachRecord(f func(store.Record) error) error {
+	_, err := readSnapshot(v, func() (struct{}, error) {
+		return struct{}{}, v.s.scanRecords(v.snap, v.format, f)
+	})
+	return err
 }
 
 // Page implements store.Snapshot.

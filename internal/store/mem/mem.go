@@ -155,14 +155,31 @@ func (s *Store) Meta(name string) ([]byte, error) {
 	return bytes.Clone(s.now.meta[name]), s.checkOpen()
 }
 
-// Records implements store.Store.
-func (s *Store) Records() (out []store.Record, err error) {
+// EachRecord implements store.Store.
+func (s *Store) EachRecord(f func(store.Record) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(s.now.records)) {
-		out = append(out, s.now.records[key])
+	if err := s.checkOpen(); err != nil {
+		return err
 	}
-	return out, s.checkOpen()
+	for _, key := range slices.Sorted(maps.Keys(s.now.records)) {
+		if err := f(s.now.records[key]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Records implements store.Store.
+func (s *Store) Records(keys []string) (found []store.Record, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, key := range keys {
+		if r, exists := s.now.records[key]; exists {
+			found = append(found, r)
+		}
+	}
+	return found, s.checkOpen()
 }
 
 // Page implements store.Store.

@@ -23,11 +23,13 @@ const (
 	hostDenied      = 1130
 	tableDenied     = 1142
 	unknownTable    = 1146
+	binlogCacheFull = 1197 // max_binlog_cache_size
 	lockTimeout     = 1205
 	deadlock        = 1213 // in Galera also a conflict between two nodes
 	manyRows        = 1242 // of a subquery; see requirePrimary
 	pluginDenied    = 1698
 	passwordExpired = 1862
+	hookFailed      = 3100 // among other causes, group_replication_transaction_size_limit
 	tlsRequired     = 3159
 )
 

@@ -96,6 +96,24 @@ func (c *connection) Entries(ctx context.Context, last int64, kinds []sqlstore.K
 	return found.all, err
 }
 
+// Sizes implements sqlstore.Conn.
+func (c *connection) Sizes(ctx context.Context, last int64, kind sqlstore.Kind,
+) (sizes []sqlstore.EntrySize, err error) {
+	r := c.read(ctx, last, func(part row) {
+		if part.number(0) == 0 || len(sizes) == 0 {
+			sizes = append(sizes, sqlstore.EntrySize{})
+		}
+		entry := &sizes[len(sizes)-1]
+		entry.Name = append(entry.Name, part.bytes(1)...)
+		entry.Bytes += part.number(2)
+	})
+	r.addRow(&list{head: `SELECT part, name, LENGTH(value)
+		FROM hopwire_entry FORCE INDEX (PRIMARY) WHERE `, row: `kind = ?`,
+		tail: ` ORDER BY dest, kind, hash, part`}, int64(kind))
+	err = r.end()
+	return sizes, err
+}
+
 // Values implements sqlstore.Conn.
 func (c *connection) Values(ctx context.Context, last int64, kind sqlstore.Kind, dests []int64,
 	hashes [][]byte) ([][]byte, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"strconv"
 
 	"hopwire/internal/store/sqlstore"
 )
@@ -70,6 +71,30 @@ func (c *connection) Warnings(ctx context.Context) (lines []string, err error) {
 		}
 	}, `SELECT @@innodb_flush_log_at_trx_commit, IF(@@log_bin, @@sync_binlog, 1)`)
 	return lines, err
+}
+
+// WriteLimit implements sqlstore.Conn. A server shows only the variables that it has.
+func (c *connection) WriteLimit(ctx context.Context) (limit int64, err error) {
+	values := map[string]string{}
+	err = c.send(ctx, func(r row) { values[string(r.bytes(0))] = string(r.bytes(1)) },
+		`SHOW GLOBAL VARIABLES WHERE Variable_name IN
+		('log_bin', 'binlog_format', 'binlog_annotate_row_events', 'binlog_rows_query_log_events',
+		'max_binlog_cache_size', 'group_replication_transaction_size_limit')`)
+	if values["log_bin"] != "ON" {
+		return 0, err
+	}
+	for _, name := range []string{"max_binlog_cache_size", "group_replication_transaction_size_limit"} {
+		// The default of the first limit is beyond an int64, and 0 turns the second off.
+		if n, err := strconv.ParseInt(values[name], 10, 64); err == nil && n > 0 {
+			limit = min(n, cmp.Or(limit, n))
+		}
+	}
+	logsStatements := values["binlog_format"] != "ROW" || values["binlog_annotate_row_events"] == "ON" ||
+		values["binlog_rows_query_log_events"] == "ON"
+	if logsStatements { // beside its row, a body is then in a statement, where each byte may be escaped
+		limit /= 3
+	}
+	return limit, err
 }
 
 // CountActiveMQ implements sqlstore.Conn. The case of a table's name matters on most servers, so it

@@ -95,6 +95,8 @@ func (c *connection) Write(ctx context.Context, w *sqlstore.Transaction,
 		return 0, sqlstore.ErrFenced
 	case (number == tableFull || number == diskFull) && !c.Closed():
 		return 0, fmt.Errorf("%w: %w", sqlstore.ErrDiskFull, err)
+	case (number == binlogCacheFull || number == hookFailed) && w.MaySplit:
+		return 0, sqlstore.ErrTooLarge
 	}
 	return logBytes, err
 }

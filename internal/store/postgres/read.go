@@ -51,6 +51,13 @@ func (c *connection) Entries(ctx context.Context, last int64, kinds []sqlstore.K
 		`SELECT dest, kind, name, value FROM hopwire_entry WHERE kind = ANY($1::int2[])`, kinds)
 }
 
+// Sizes implements sqlstore.Conn.
+func (c *connection) Sizes(ctx context.Context, last int64, kind sqlstore.Kind,
+) ([]sqlstore.EntrySize, error) {
+	return collect(ctx, c, last, pgx.RowToStructByPos[sqlstore.EntrySize],
+		`SELECT name, octet_length(value)::int8 FROM hopwire_entry WHERE kind = $1`, int16(kind))
+}
+
 // Values implements sqlstore.Conn.
 func (c *connection) Values(ctx context.Context, last int64, kind sqlstore.Kind, dests []int64,
 	hashes [][]byte) ([][]byte, error) {

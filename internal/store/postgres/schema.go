@@ -149,6 +149,9 @@ func (c *connection) allowReplication(ctx context.Context) error {
 	return nil
 }
 
+// WriteLimit implements sqlstore.Conn.
+func (c *connection) WriteLimit(context.Context) (int64, error) { return 0, nil }
+
 // Warnings implements sqlstore.Conn.
 func (c *connection) Warnings(ctx context.Context) ([]string, error) {
 	var fsync string

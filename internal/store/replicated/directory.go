@@ -37,6 +37,7 @@ func (o *Options) storeOptions() disk.Options {
 func (o *Options) innerOptions(name string) disk.Options {
 	d := o.storeOptions()
 	d.Dir, d.Prepare, d.LimitBytes, d.LockKeepAlive = o.path(name), nil, 0, 0
+	d.ChecksNetworkLock = false
 	d.Shrink, d.MaxOpenFiles = min(d.Shrink+1, 4), 100
 	return d
 }

@@ -60,7 +60,7 @@ func checkSample(t *testing.T, file string) {
 	for _, address := range addresses {
 		master = g.handOver(master, address)
 		wantMessages(t, master, 10)
-		records, err := master.Records()
+		records, err := store.AllRecords(master)
 		if err != nil || len(records) != 1 || !bytes.Equal(records[0].Value, sampleRecord) {
 			t.Errorf("%s has %d records, %v", address, len(records), err)
 		}

@@ -114,9 +114,28 @@ func (s *Store) Meta(name string) ([]byte, error) {
 	return read(s, value, err, nil)
 }
 
+// EachRecord implements store.Store.
+func (s *Store) EachRecord(f func(store.Record) error) error {
+	var ofCaller error // says nothing about this member's disk
+	err := s.n.data.Load().EachRecord(func(r store.Record) error {
+		if r.Damage != nil {
+			return r.Damage
+		}
+		ofCaller = f(r)
+		return ofCaller
+	})
+	if ofCaller != nil {
+		return ofCaller
+	}
+	_, err = read(s, struct{}{}, err, nil)
+	return err
+}
+
 // Records implements store.Store.
-func (s *Store) Records() ([]store.Record, error) {
-	records, err := s.n.data.Load().Records()
+func (s *Store) Records(keys []string) ([]store.Record, error) {
+	s.n.reads.begin()
+	records, err := s.n.data.Load().Records(keys)
+	s.n.reads.end()
 	return read(s, records, err, func(list []store.Record) error {
 		return firstDamage(list, func(r *store.Record) error { return r.Damage })
 	})

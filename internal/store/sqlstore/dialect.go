@@ -27,6 +27,9 @@ type Conn interface {
 	Prepare(ctx context.Context) error
 	// Warnings returns a line for each setting of the server that endangers messages.
 	Warnings(ctx context.Context) ([]string, error)
+	// WriteLimit returns the most bytes of rows that the server accepts in a transaction, or 0 for any
+	// number.
+	WriteLimit(ctx context.Context) (int64, error)
 	// CountActiveMQ counts the rows of Options.ActiveMQTable, up to a limit. It returns 0 if there is
 	// no such table, or if it may not be read.
 	CountActiveMQ(ctx context.Context, limit int) (int, error)
@@ -88,6 +91,8 @@ type StateRow struct {
 type Reader interface {
 	// Entries returns the entries of some kinds, in any order.
 	Entries(ctx context.Context, last int64, kinds []Kind) ([]Entry, error)
+	// Sizes returns the name and the size of each entry of one kind, in any order.
+	Sizes(ctx context.Context, last int64, kind Kind) ([]EntrySize, error)
 	// Values returns the value of each key of one kind, or nil for one that has no entry.
 	Values(ctx context.Context, last int64, kind Kind, dests []int64, hashes [][]byte,
 	) ([][]byte, error)
@@ -108,6 +113,12 @@ type Reader interface {
 	PrimaryCommits(ctx context.Context) (int64, error)
 	// BeginSnapshot makes all later reads see what the first of them sees.
 	BeginSnapshot(ctx context.Context) error
+}
+
+// EntrySize is the name of an entry, and the length of its value.
+type EntrySize struct {
+	Name  []byte
+	Bytes int64
 }
 
 // PageQuery selects up to Count rows with From <= seq < To. The page ends with the row at which the
@@ -139,6 +150,7 @@ type JobRow struct {
 var (
 	ErrFenced   = errors.New("hopwire_state has another epoch or number of commits")
 	ErrDiskFull = errors.New("the database has no space left")
+	ErrTooLarge = errors.New("the transaction is too large for the server") // see Transaction.MaySplit
 	ErrStale    = errors.New("a read has reached a standby that lags behind")
 )
 

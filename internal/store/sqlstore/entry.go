@@ -22,6 +22,7 @@ const (
 	MetaEntry       Kind = 5
 	RecordEntry     Kind = 6 // a store.Record
 	JobTotalEntry   Kind = 7
+	StagedEntry     Kind = 8 // of a write in parts; see parts.go
 )
 
 // entryKey identifies a row of hopwire_entry.

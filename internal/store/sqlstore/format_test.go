@@ -67,7 +67,7 @@ func describe(b *broker) string {
 	expired, err1 := b.Expired(nil, 100, 10)
 	dedup, err2 := b.Dedup(1)
 	id, err3 := b.Meta("brokerId")
-	records, err4 := b.Records()
+	records, err4 := store.AllRecords(b)
 	jobs, err5 := b.Jobs(store.JobRequest{Destination: headers[0].Destination, Until: 99})
 	totals, err6 := b.JobTotals()
 	if err := errors.Join(err, err1, err2, err3, err4, err5, err6); err != nil {

@@ -89,7 +89,7 @@ func TestLargeValuesArriveWholeWhateverTheServersSettings(t *testing.T) {
 	queue, err1 := b.Page(store.PageRequest{Dest: 1, To: 9, Count: 2})
 	topic, err2 := b.Page(store.PageRequest{Dest: 3, To: 9, Bytes: 1})
 	meta, err3 := b.Meta("m")
-	kept, err4 := b.Records()
+	kept, err4 := store.AllRecords(b)
 	jobs, err5 := b.Jobs(store.JobRequest{})
 	one, err6 := b.Jobs(store.JobRequest{ID: 1})
 	dedup, err7 := b.Dedup(1)

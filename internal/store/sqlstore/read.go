@@ -112,19 +112,6 @@ func (r *reader) MetaNames() (names []string, err error) {
 	return names, err
 }
 
-// Records implements store.Store.
-func (r *reader) Records() (records []store.Record, err error) {
-	all, err := r.entries(RecordEntry)
-	for _, e := range all {
-		rec, err := record.DecodeKeyed(string(e.Name), e.Value)
-		if err != nil {
-			rec = store.Record{Key: string(e.Name), Damage: corrupt(fmt.Sprintf("record %q", e.Name), err)}
-		}
-		records = append(records, rec)
-	}
-	return records, err
-}
-
 // Page implements store.Store.
 func (r *reader) Page(q store.PageRequest) ([]store.Stored, error) {
 	count, bytes := cmp.Or(int64(q.Count), math.MaxInt64), cmp.Or(q.Bytes, math.MaxInt64)

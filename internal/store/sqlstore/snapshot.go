@@ -23,6 +23,8 @@ func (s *Store) Snapshot() (store.Snapshot, error) {
 	if s.ctx.Err() != nil {
 		return nil, context.Cause(s.ctx)
 	}
+	s.whole.RLock()
+	defer s.whole.RUnlock()
 	last := s.committed.Load()
 	conn, err := s.database.Connect(s.ctx, &s.opts)
 	if err != nil {

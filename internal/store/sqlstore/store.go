@@ -82,10 +82,12 @@ type Store struct {
 	lease                     lease
 	outage                    outage
 
-	usedBytes atomic.Int64
-	committed atomic.Int64              // state.commits, for reads
-	fullUntil atomic.Pointer[time.Time] // nil unless the database has run out of space
+	usedBytes  atomic.Int64
+	limitBytes atomic.Int64              // the result of Conn.WriteLimit
+	committed  atomic.Int64              // state.commits, for reads
+	fullUntil  atomic.Pointer[time.Time] // nil unless the database has run out of space
 
+	whole    sync.RWMutex // locked while the tables have only a part of a write
 	applying sync.Mutex
 	state    state
 }
@@ -169,6 +171,12 @@ func (s *Store) start() error {
 	for _, line := range lines {
 		s.opts.OnWarning(line)
 	}
+	if err := s.readLimit(); err != nil {
+		return err
+	}
+	if err := s.finishParts(); err != nil {
+		return err
+	}
 	return s.load()
 }
 
@@ -225,7 +233,7 @@ func (s *Store) full() bool {
 // Space implements store.Store. UsedBytes counts the messages, without the database's overhead.
 func (s *Store) Space() store.Space {
 	return store.Space{UsedBytes: s.usedBytes.Load(), FreeBytes: -1, Full: s.full(),
-		Unavailable: s.outage.reason()}
+		Unavailable: s.outage.reason(), MaxMessageBytes: s.maxMessageBytes()}
 }
 
 // Close implements store.Store. It ends waiting calls, and releases the lease.

@@ -140,7 +140,7 @@ func TestNamesMayBeLongAndBinary(t *testing.T) {
 				ID: &message.MessageID{Producer: producer}},
 			store.Op{Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{ID: 1},
 				Message: &message.Message{Destination: to}}})
-		records, err1 := b.Records()
+		records, err1 := store.AllRecords(b)
 		dedup, err2 := b.Dedup(1)
 		jobs, err3 := b.Jobs(store.JobRequest{Destination: to})
 		if err := errors.Join(err1, err2, err3); err != nil {

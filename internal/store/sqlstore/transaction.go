@@ -60,6 +60,9 @@ type Transaction struct {
 	// KeptLogs and KeptSeqs are the stored messages of logs that get a new reference. They are set
 	// only with DeleteReferences.
 	KeptLogs, KeptSeqs []int64
+	// MaySplit lets Write fail with ErrTooLarge. Otherwise that failure is transient, because an
+	// operator can raise the limit.
+	MaySplit bool
 
 	latest [Changes]*Statement
 	work   time.Duration

@@ -40,12 +40,18 @@ func (s *Store) Apply(batches []*store.Batch) error {
 			return err
 		}
 	}
-	after, err := s.commit(p.transaction(), puts)
+	t := p.transaction()
+	t.MaySplit = true
+	err := s.commit(t, puts)
+	if errors.Is(err, ErrTooLarge) {
+		err = s.writeInParts(t, puts)
+		if err != nil && !errors.Is(err, errFull) {
+			s.fail(err)
+		}
+	}
 	if err != nil {
 		return err
 	}
-	s.state.counters = after
-	s.committed.Store(after.commits)
 	s.state.update(p)
 	s.usedBytes.Store(s.state.bytes + s.state.logBytes)
 	return nil
@@ -54,12 +60,13 @@ func (s *Store) Apply(batches []*store.Batch) error {
 var errFull = message.Errorf(message.Limit, "store: the database has no space left: consume"+
 	" messages, or give it more disk space")
 
-// commit runs a transaction exactly once, and returns the counters after it. If it may be refused,
-// it does not wait for disk space.
-func (s *Store) commit(t *Transaction, mayRefuse bool) (after counters, err error) {
+// commit runs a transaction exactly once, and updates the counters. If it may be refused, it does
+// not wait for disk space.
+func (s *Store) commit(t *Transaction, mayRefuse bool) error {
+	var after counters
 	t.Epoch, t.Commits = s.lease.epoch, s.state.commits
 	inDoubt := false // an attempt was sent and has failed, possibly after its commit
-	err = s.writing.run(s.ctx, t.work, func(ctx context.Context, conn Conn) (err error) {
+	err := s.writing.run(s.ctx, t.work, func(ctx context.Context, conn Conn) (err error) {
 		for range 2 { // the second time finds out why it was fenced
 			if inDoubt {
 				if after, err = s.resolve(ctx, conn); err != nil || after.commits > s.state.commits {
@@ -76,16 +83,25 @@ func (s *Store) commit(t *Transaction, mayRefuse bool) (after counters, err erro
 		if errors.Is(err, ErrDiskFull) && mayRefuse {
 			return errFull
 		}
+		if errors.Is(err, ErrTooLarge) { // its parts must not run if it has been committed after all
+			if after, err = s.resolve(ctx, conn); err == nil && after.commits == s.state.commits {
+				return ErrTooLarge
+			}
+		}
 		return err
 	})
 	switch {
 	case errors.Is(err, errFull):
 		until := time.Now().Add(fullFor)
 		s.fullUntil.Store(&until)
+	case errors.Is(err, ErrTooLarge):
 	case err != nil:
 		s.fail(err)
+	default:
+		s.state.counters = after
+		s.committed.Store(after.commits)
 	}
-	return after, err
+	return err
 }
 
 // resolve returns the counters after an attempt with an unknown outcome.

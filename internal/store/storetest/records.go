@@ -30,7 +30,17 @@ func recordOp(r *rand.Rand) store.Op {
 }
 
 func (m *model) verifyRecords(s content) error {
-	all, err := s.Records()
+	all, err := store.AllRecords(s)
+	if err = m.compareRecords(all, err); err != nil {
+		return err
+	}
+	if st, isStore := s.(store.Store); isStore { // a snapshot has no reads by key
+		return m.compareRecords(st.Records(slices.Sorted(slices.Values(recordKeys))))
+	}
+	return nil
+}
+
+func (m *model) compareRecords(all []store.Record, err error) error {
 	if err != nil || len(all) != len(m.keyed) {
 		return fmt.Errorf("there are %d records, want %d: %w", len(all), len(m.keyed), err)
 	}

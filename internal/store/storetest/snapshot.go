@@ -14,7 +14,7 @@ import (
 type content interface {
 	Headers() ([]store.Header, error)
 	Meta(name string) ([]byte, error)
-	Records() ([]store.Record, error)
+	store.RecordScanner
 	Page(r store.PageRequest) ([]store.Stored, error)
 	Dedup(dest store.DestID) (store.DedupState, error)
 }

@@ -167,7 +167,12 @@ func (t *Table) Open(c *network.Channel, perms *access.Permissions) {
 
 // trusts returns the value of Link.Trusted.
 func (t *Table) trusts(c *network.Channel, perms *access.Permissions) bool {
-	if c.Dialled || t.peerGroups {
+	return c.Dialled || t.TrustsLogin(perms)
+}
+
+// TrustsLogin returns Link.Trusted for a peer that has logged in with these permissions.
+func (t *Table) TrustsLogin(perms *access.Permissions) bool {
+	if t.peerGroups {
 		return true
 	}
 	// Brokers whose clients roam have the same users, so this is the login of their bridges. A guest

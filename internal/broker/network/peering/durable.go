@@ -164,11 +164,8 @@ func (n *subscription) attachDurable(s *dest.Durable) {
 // changed since it was stored.
 func (n *subscription) decideDurable(e *queue.Entry, now time.Duration) message.Decision {
 	if !n.perms.Has(access.Read, e.Message.Destination) {
-		// The message may belong to a client or to another user, and must not be discarded then.
-		if n.sub.Successor != 0 || !n.durable.NeverDelivers(e.Message.Destination) {
-			return message.Refused(message.AccessDenied)
-		}
-		return message.Decision{Outcome: message.Discard, Reason: message.AccessDenied}
+		// The message stays, because the withdrawal of the permission may be a mistake.
+		return message.Refused(message.AccessDenied)
 	}
 	return n.Decide(n.durable.Dest, e.Message, e.RedeliveryCount(), e.Arrived, now)
 }

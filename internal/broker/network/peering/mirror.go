@@ -26,7 +26,7 @@ func (p *Peering) Mirror(from network.Peer, info *message.DestinationInfo, inact
 			p.advisories.Mirror(info, func() { p.dests.Get(name) })
 		}
 	case info.Op != message.RemoveDestination || d == nil || isUsedByOthers(d, from.ID):
-	case inactive && (d.RecoveryBytes() > 0 || d.Queue != nil && d.Queue.Len() > 0):
+	case inactive && (d.KeepsForRecovery() || d.Queue != nil && d.Queue.Len() > 0):
 	default:
 		if err = perms.Check(access.Delete, name); err != nil {
 			return err

@@ -3,6 +3,7 @@ package peering
 import (
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/network/channels"
@@ -191,4 +192,9 @@ func (bridges) ResumeReleased(s *dest.Durable) bool {
 	reader.awaitsRelease = false
 	reader.resume()
 	return true
+}
+
+// TrustsLogin implements ingress.Peering.
+func (h Hooks) TrustsLogin(permissions *access.Permissions) bool {
+	return h.p.channels.TrustsLogin(permissions)
 }

@@ -31,7 +31,8 @@ func (n *subscription) Publish(topic *dest.Destination, m *message.Message) {
 
 // Republish implements dest.Bridge.
 func (n *subscription) Republish(topic *dest.Destination, m *message.Message) {
-	if n.sub.Addresser != nil && len(m.BrokerPath) > 0 && m == topic.Retained() {
+	if n.sub.Addresser != nil && len(m.BrokerPath) > 0 && topic.Retained() != nil &&
+		m.ID == topic.Retained().ID {
 		// The retained message came from another broker, so address it to this route's broker only.
 		m = topicroutes.WithTargets(m, []message.BrokerID{cmp.Or(n.origin(), n.sub.Peer)})
 	}
@@ -50,9 +51,14 @@ func (n *subscription) recover(topic *dest.Destination) {
 	if !n.sub.Renewed && retroactive && topic.PrepareRecovery() {
 		shared := topic.Name.Kind == message.Topic && n.p.channels.Has(n.sub.Peer)
 		topic.EachRecoverable(topic.RetainedOnlyFor(n.sub.Info), func(m *message.Message) {
-			if !shared || m != topic.Retained() {
-				n.Republish(topic, m)
+			if shared && m == topic.Retained() {
+				return
 			}
+			dest.Target{Dest: topic, Message: m}.WhenPagedIn(func(whole *message.Message) {
+				if whole == m || slices.Contains(topic.Bridges, dest.Bridge(n)) {
+					n.Republish(topic, whole)
+				}
+			})
 		})
 	}
 }

@@ -34,7 +34,7 @@ func (t *Table) setMessage(e *entry, m *message.Message) {
 		e.fetch = nil
 	}
 	e.message = m
-	if m != nil && e.isCopy() {
+	if m != nil && e.isCopy() && !e.isPagedOut() {
 		e.inCopies = t.copies.PushBack(e)
 	}
 }

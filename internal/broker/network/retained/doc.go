@@ -33,7 +33,7 @@
 // own store. The hub remembers which spokes store an entry, and sends them the new version, without
 // the message, when the entry is replaced.
 //
-// A broker's own message is never evicted while it has a copy of another's. An evicted copy keeps
+// A broker's own message is paged out only when it has no copy of another's left (paging.go). An evicted copy keeps
 // its version, and is fetched again on demand (copies.go). So an entry has a message, is evicted,
 // or is a tombstone, and only a tombstone tells a peer that there is no message.
 //

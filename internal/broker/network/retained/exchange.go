@@ -120,9 +120,19 @@ func (l *link) queue(e *entry, why cause) {
 
 // queueMessage queues an entry with its message, which the peer has requested.
 func (l *link) queueMessage(e *entry) {
-	l.queue(e, missed)
+	if e.isPagedOut() {
+		l.queue(e, missed)
+		return
+	}
+	l.queueWith(e, missed, e.message)
+}
+
+// queueWith queues an entry with its message, which the entry may no longer have in memory when the
+// link sends it.
+func (l *link) queueWith(e *entry, why cause, m *message.Message) {
+	l.queue(e, why)
 	if c, queued := l.queued[e]; queued {
-		c.needed = e.message
+		c.needed = m
 		c.neededVersion = e.version
 		l.queued[e] = c
 	}
@@ -138,6 +148,7 @@ func (l *link) encodeNext() (more bool) {
 		l.encodeEntry(e, l.queued[e])
 		delete(l.queued, e)
 	}
+	l.pageInNext()
 	if len(l.scans) == 0 {
 		return more
 	}
@@ -186,7 +197,7 @@ func (l *link) encodeEntry(e *entry, c change) {
 	kind := entryFrame
 	m := e.published()
 	why := c.why
-	if e.isEvicted() && c.neededVersion == e.version {
+	if (e.isEvicted() || e.isPagedOut()) && c.neededVersion == e.version {
 		m = c.needed
 	}
 	switch {
@@ -197,6 +208,9 @@ func (l *link) encodeEntry(e *entry, c change) {
 	case why == versionOnly && e.message != nil:
 		kind = versionFrame
 		m = nil
+	case m == e.message && e.isPagedOut():
+		l.unread.add(e, why)
+		return
 	}
 	if why == versionOnly {
 		why = missed
@@ -361,6 +375,9 @@ func (l *link) adopt(a *arrival) {
 	expires := m.Expiration > 0 && m.Expiration < maxTime
 	if expires && max(skew, -skew) >= minSkewMs {
 		m.Expiration = max(1, m.Expiration-skew) // 0 would mean never
+	}
+	if as := l.Permissions.Principal(); as != nil && !l.Trusted {
+		t.Ingress.SetUserOfPeer(m, as.User, l.Permissions)
 	}
 	m.Destination = a.topic
 	m.BrokerPath = a.path

@@ -58,6 +58,7 @@ type link struct {
 	changes []*entry
 	queued  map[*entry]change // why each entry in changes is sent
 	scans   []*scan
+	unread  unreadEntries
 
 	// inStep means that the brokers have compared their entries. That comparison has no last frame, so
 	// it counts as finished once no versionFrame has arrived for a whole sweepPeriod.

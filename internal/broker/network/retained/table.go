@@ -59,6 +59,7 @@ type Table struct {
 	evicted        int       // the number of evicted entries
 	fetching       []*entry  // includes all entries whose evicted message is being fetched
 	warnedOfMemory bool
+	pageIns        pageIns
 
 	restoredUpTo uint64                      // the number of the last entry that came from the store
 	leftAt       map[message.BrokerID]uint64 // the value of numbers when each peer's link closed
@@ -83,9 +84,11 @@ type entry struct {
 	clearing *message.Message
 	cached   bool // a spoke has the entry only for its subscribers, and does not store it
 	stored   bool
-	since    time.Duration // when the entry got its version; monotonic
-	holders  []*link       // the links to the spokes that store this version
-	given    *given        // nil if no subscriber has got a version ahead of its live copy
+	// isMessageStored means that the record has the message too, which may therefore be paged out.
+	isMessageStored bool
+	since           time.Duration // when the entry got its version; monotonic
+	holders         []*link       // the links to the spokes that store this version
+	given           *given        // nil if no subscriber has got a version ahead of its live copy
 
 	inCopies  *list.Element // the entry's element of Table.copies, if message is a copy
 	evictedAt uint64        // Table.numbers when the copy was evicted, or 0
@@ -167,6 +170,7 @@ func (t *Table) restore(topic message.Destination, rec store.Record) {
 	case m.Expired(t.Runtime.Wall()):
 		t.store(e)
 	default:
+		e.isMessageStored = true
 		t.setMessage(e, m)
 		t.Dests.Get(topic).SetRetained(m)
 	}
@@ -336,11 +340,22 @@ func (t *Table) store(e *entry) {
 }
 
 func (t *Table) changeRecord(e *entry) {
+	if e.isPagedOut() { // only the header's path can have changed, and the older one still holds
+		return
+	}
 	m := e.message
 	key := recordPrefix + e.name.Name
 	// Flow control has checked the disk only for the persistent messages of this broker's clients.
 	admitted := m != nil && m.Persistent && !e.isCopy()
-	messageFits := func() bool { return admitted || !t.Journal.DiskFullWith(0) }
+	replacesMessage := e.isMessageStored
+	e.isMessageStored = false
+	messageFits := func() bool {
+		if admitted || t.Journal.DiskFullWith(0) {
+			return admitted
+		}
+		// The memory bounds the copies, but nothing else bounds the messages that are paged out.
+		return replacesMessage || e.isCopy() || !t.Ingress.OverStoreLimit(t.Dests.Get(e.name))
+	}
 	// A tombstone that replaces a record needs no more space.
 	tombstoneFits := func() bool { return e.stored || !t.Journal.DiskFullWith(0) }
 	switch {
@@ -348,6 +363,7 @@ func (t *Table) changeRecord(e *entry) {
 	case m != nil && messageFits():
 		t.Journal.PutRecord(key, e.encode(), m)
 		e.stored = true
+		e.isMessageStored = true
 		return
 	case t.linked && tombstoneFits():
 		t.Journal.PutRecord(key, e.encode(), nil)

@@ -50,14 +50,15 @@ func Mark(m *message.Message, of Claim, isWill bool) {
 	}
 }
 
-func isMarked(m *message.Message) bool {
+// IsMarked reports whether Mark has recorded a connection in a message.
+func IsMarked(m *message.Message) bool {
 	return m.ID.Producer.Session == willSession || m.ID.Producer.Session == statusSession
 }
 
 // AdmitsFrom reports whether a peer's message is not a stale will. If the message comes over a link
 // without followDevices, it removes the connection that Mark has recorded.
 func (w *Network) AdmitsFrom(peer message.BrokerID, m *message.Message) bool {
-	if isMarked(m) && !w.IsNeighbour(peer) {
+	if IsMarked(m) && !w.IsNeighbour(peer) {
 		Unmark(m)
 	}
 	return !w.IsStaleWill(m)
@@ -65,7 +66,7 @@ func (w *Network) AdmitsFrom(peer message.BrokerID, m *message.Message) bool {
 
 // Unmark removes the connection that Mark records, from a message whose sender may have forged it.
 func Unmark(m *message.Message) {
-	if isMarked(m) {
+	if IsMarked(m) {
 		_ = m.RemoveProperty(markProperty) // if the properties are malformed, nobody can read it either
 	}
 }
@@ -73,7 +74,7 @@ func Unmark(m *message.Message) {
 // IsStaleWill reports whether a message is the will of a client that has connected again since. A
 // later connection with a will for another topic may be another device's, and does not count.
 func (w *Network) IsStaleWill(m *message.Message) bool {
-	if !isMarked(m) {
+	if !IsMarked(m) {
 		return false
 	}
 	value, _ := m.Property(markProperty)

@@ -194,7 +194,7 @@ func (p *Plugin) canReturn(d *dest.Destination) bool {
 func (p *Plugin) inUse(d *dest.Destination) bool {
 	if d.Gone || d.Durable != nil || d.Name.IsTemp() && !d.Temp.CreatedBySend ||
 		d.ProducerCount+d.BrowserCount > 0 || p.host.Consumers.HasPulls(d) ||
-		d.StoredCount() > 0 || d.RecoveryBytes() > 0 ||
+		d.StoredCount() > 0 || d.KeepsForRecovery() ||
 		(d.Queue != nil && (d.Queue.Len()+d.Queue.Withheld() > 0 || d.Queue.Suspended())) {
 		return true
 	}

@@ -46,8 +46,6 @@ func New(c *policy.Scheduler, encoding *Encoding) *Scheduler {
 // Start implements plugin.Plugin.
 func (s *Scheduler) Start(h *plugin.Host) {
 	s.host = h
-	s.lastID.Producer = message.ProducerID{Connection: h.ConnectionID(), Session: h.Wall(),
-		Value: int64(h.Rand() >> 33)}
 	h.Ingress.SetScheduler(s)
 	h.Network.HandleRequests(s.onPassed)
 	for _, to := range h.Journal.JobDestinations() {
@@ -63,6 +61,9 @@ func (s *Scheduler) Start(h *plugin.Host) {
 
 // Classify implements ingress.Scheduler.
 func (s *Scheduler) Classify(m *message.Message, fromClient bool) (ingress.Purpose, error) {
+	if s.cfg.IsImplicit && !fromClient {
+		return ingress.Now, nil
+	}
 	if isManagement(m.Destination) {
 		return ingress.Management, nil
 	}
@@ -82,6 +83,9 @@ func (s *Scheduler) Classify(m *message.Message, fromClient bool) (ingress.Purpo
 	}
 	return ingress.Later, nil
 }
+
+// IsImplicit implements ingress.Scheduler.
+func (s *Scheduler) IsImplicit() bool { return s.cfg.IsImplicit }
 
 // Full implements ingress.Scheduler.
 func (s *Scheduler) Full() bool {
@@ -163,6 +167,10 @@ func ParseJobID(text string) store.JobID {
 }
 
 func (s *Scheduler) newMessageID() message.MessageID {
+	if h := s.host; s.lastID.Sequence == 0 {
+		s.lastID.Producer = message.ProducerID{Connection: h.ConnectionID(), Session: h.Wall(),
+			Value: int64(h.Rand() >> 33)}
+	}
 	s.lastID.Sequence++
 	return s.lastID
 }
@@ -245,8 +253,8 @@ func (s *Scheduler) reportReadError(to message.Destination, err error) {
 	s.host.Emit(e)
 }
 
-// Off is the plugin of a broker without schedulerSupport. It reports the jobs that an earlier run
-// has stored. They stay in the store.
+// Off is the plugin of a broker with schedulerSupport="false". It reports the jobs that an earlier
+// run has stored. They stay in the store.
 type Off struct{}
 
 // Start implements plugin.Plugin.

@@ -49,6 +49,20 @@ func Lock(dir string) (lock io.Closer, holder string, err error) {
 	return held, "", nil
 }
 
+// IsOnNetwork reports whether a directory is on a file system whose server can withdraw a lock.
+func IsOnNetwork(dir string) bool {
+	var fs unix.Statfs_t
+	if unix.Statfs(dir, &fs) != nil {
+		return false
+	}
+	switch uint32(fs.Type) {
+	case unix.NFS_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC,
+		unix.FUSE_SUPER_MAGIC: // GlusterFS and most other network file systems use FUSE
+		return true
+	}
+	return false
+}
+
 // bypassNFSCache makes each read of a file on NFS ask the server. A client that holds a delegation
 // would answer from its cache, even after another open and while it is cut off.
 func bypassNFSCache(f *os.File) {

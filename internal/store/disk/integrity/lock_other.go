@@ -30,3 +30,6 @@ func Locked(name string) bool {
 	lock, err := vfs.Default.Lock(name)
 	return err != nil || lock.Close() != nil
 }
+
+// IsOnNetwork recognises network file systems only on Linux.
+func IsOnNetwork(string) bool { return false }

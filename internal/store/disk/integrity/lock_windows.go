@@ -84,3 +84,6 @@ func Locked(name string) bool {
 	}
 	return lockedFile{f}.Close() != nil
 }
+
+// IsOnNetwork recognises network file systems only on Linux.
+func IsOnNetwork(string) bool { return false }

@@ -191,6 +191,6 @@ func HasData(st store.Store) (bool, error) {
 	if err != nil || len(jobs) > 0 {
 		return true, err
 	}
-	records, err := st.Records()
-	return len(records) > 0, err
+	keys, err := store.RecordKeys(st)
+	return len(keys) > 0, err
 }
