@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -78,11 +79,22 @@ func (s *apiServer) try(path, body string) (string, bool) {
 	if body == "" {
 		method = http.MethodGet
 	}
+	return s.send(method, "application/json", path, body)
+}
+
+func (s *apiServer) patch(path, body string) {
+	s.t.Helper()
+	if text, ok := s.send(http.MethodPatch, "application/merge-patch+json", path, body); !ok {
+		s.t.Fatalf("%s: %s", path, text)
+	}
+}
+
+func (s *apiServer) send(method, contentType, path, body string) (string, bool) {
 	r, err := http.NewRequestWithContext(s.t.Context(), method, "https://127.0.0.1:"+apiPort+path,
 		strings.NewReader(body))
 	must.OK(s.t, err)
 	r.Header.Set("Authorization", "Bearer "+adminToken)
-	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Content-Type", contentType)
 	response, err := (&http.Transport{TLSClientConfig: s.ca.ClientConfig(),
 		DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
@@ -162,6 +174,7 @@ func TestARealAPIServerTakesTheChartAndLimitsItsPods(t *testing.T) {
 		}
 		checkUpgrade(t, s)
 		checkRoles(t, s)
+		checkMajorityGuard(t, s)
 		checkTokenLogins(t, s)
 		if out := s.upgrade("mq", "podSecurityContext.runAsUser=0"); !strings.Contains(out, violation) {
 			t.Errorf("a pod that runs as root passes as restricted: %s", out)
@@ -210,5 +223,40 @@ func checkRoles(t *testing.T, s *apiServer) {
 		if err == nil || !strings.Contains(err.Error(), "403") {
 			t.Errorf("request %d: %v, want a refusal", i, err)
 		}
+	}
+}
+
+func checkMajorityGuard(t *testing.T, s *apiServer) {
+	const (
+		group   = "group-hopwire"
+		setPath = "/apis/apps/v1/namespaces/" + namespace + "/statefulsets/" + group
+		values  = "mode=replicated"
+	)
+	setReady := func(n int, status string) {
+		s.patch(fmt.Sprintf("%s/pods/%s-%d/status", namespaced, group, n),
+			`{"status": {"conditions": [{"type": "Ready", "status": "`+status+`"}]}}`)
+	}
+	s.upgrade("group", values) // no pod is ready, so there is no majority to lose
+	spec := s.request(setPath, "").Spec.Template.Spec
+	// The StatefulSet's controller would add the volume of the claim.
+	spec = bytes.Replace(spec, []byte(`"volumes":[`), []byte(`"volumes":[{"name":"data"},`), 1)
+	for n := range 3 {
+		s.request(namespaced+"/pods",
+			fmt.Sprintf(`{"metadata": {"name": "%s-%d"}, "spec": %s}`, group, n, spec))
+		setReady(n, "True")
+	}
+	s.upgrade("group", values)
+	setReady(0, "False")
+	out, err := helm(t, "upgrade", "group", chart, s.kubeconfig, closed, "--set", values)
+	if err == nil || !strings.Contains(string(out), group+"-0 is not ready") {
+		t.Errorf("an upgrade while a pod is down: %v\n%s", err, out)
+	}
+	s.patch(setPath, `{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 99}}}}`)
+	s.upgrade("group", values+",podAnnotations.a=b")
+	if out, err := helm(t, "rollback", "group", s.kubeconfig); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+	if text, _ := s.try(setPath, ""); !strings.Contains(text, `"partition":99`) {
+		t.Errorf("Helm has ended the pause: %s", text)
 	}
 }

@@ -66,7 +66,35 @@ HOPWIRE_CLIENT_PASSWORD_{{ sha256sum .name | trunc 16 | upper }}
       key: {{ index . 2 | quote }}
 {{- end -}}
 
+{{/*
+Refuses an upgrade of a replicated group that is working without one of its pods. An update waits
+only for the pods of a higher number and ignores the disruption budget, so it would stop a second
+pod. A group without a majority has nothing to lose, and a paused update stops no pod.
+*/}}
+{{- define "hopwire.guardMajority" -}}
+{{- $name := include "hopwire.fullname" . -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $staying := min .spec.replicas (include "hopwire.replicas" $) | int -}}
+{{- $down := list -}}
+{{- range $n := until $staying -}}
+{{- $pod := printf "%s-%d" $name $n -}}
+{{- $isReady := false -}}
+{{- range lookup "v1" "Pod" $.Release.Namespace $pod | dig "status" "conditions" list -}}
+{{- $isReady = or $isReady (and (eq .type "Ready") (eq .status "True")) -}}
+{{- end -}}
+{{- if not $isReady }}{{ $down = append $down $pod }}{{ end -}}
+{{- end -}}
+{{- $isPaused := ge (dig "spec" "updateStrategy" "rollingUpdate" "partition" 0 . | int) (int .spec.replicas) -}}
+{{- if and $down (lt (mul 2 (len $down)) $staying) (not $isPaused) -}}
+{{- fail (printf "%s is not ready, and the update would stop another pod of the group; wait for it, or pause the update first: kubectl -n %s patch statefulset %s -p '{\"spec\":{\"updateStrategy\":{\"rollingUpdate\":{\"partition\":99}}}}'" (join " and " $down) $.Release.Namespace $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "hopwire.validate" -}}
+{{- if and .Release.IsUpgrade (eq .Values.mode "replicated") -}}
+{{- include "hopwire.guardMajority" . -}}
+{{- end -}}
 {{- if and .Values.tls.needClientAuth (not (include "hopwire.tlsSecret" .)) -}}
 {{- fail "tls.needClientAuth needs tls.secretName or tls.generate" -}}
 {{- end -}}
