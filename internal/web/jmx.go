@@ -27,7 +27,7 @@ type JMXOptions struct {
 	// ReadersCannotInvoke forbids all operations to those who may only read, as a jmx.access does.
 	ReadersCannotInvoke bool
 	// PublicHost and PublicPort are the address that the stubs tell clients to connect to. The default
-	// is the address on which a client has asked or, with TLS, a host that the certificate names.
+	// is the address on which a client has asked or, with TLS, a name of it in the certificate.
 	PublicHost string
 	PublicPort int
 	// Path, Domain and RegistryNeedsTLS are those of jmx.Options.
@@ -45,6 +45,7 @@ type JMXServer struct {
 	listener net.Listener
 	group    *rungroup.Group
 	logins   *logins // nil without a login
+	hosts    *stubHosts
 	jmx      *jmx.Server
 }
 
@@ -55,7 +56,7 @@ func ListenJMX(subject operate.Subject, o JMXOptions) (*JMXServer, error) {
 		return nil, err
 	}
 	s := &JMXServer{options: o, listener: limitedListener{l, newConnections()},
-		group: rungroup.New(context.Background())}
+		group: rungroup.New(context.Background()), hosts: newStubHosts(o.Port.Address)}
 	if o.Login != nil {
 		s.logins = newLogins(s.group.Context(), o.Login, "JMX", o.Log)
 	}
@@ -65,7 +66,7 @@ func ListenJMX(subject operate.Subject, o JMXOptions) (*JMXServer, error) {
 	}
 	s.jmx = jmx.New(subject, jmx.Options{Login: s.logIn, TLS: secure, PublicHost: s.publicHost,
 		PublicPort: o.PublicPort, Path: o.Path, Domain: o.Domain, RegistryNeedsTLS: o.RegistryNeedsTLS,
-		Log: o.Log})
+		Identity: portIdentity(l), Log: o.Log})
 	s.group.Go("jmx", s.accept)
 	return s, nil
 }
@@ -73,9 +74,8 @@ func ListenJMX(subject operate.Subject, o JMXOptions) (*JMXServer, error) {
 func (s *JMXServer) publicHost(local netip.Addr) string {
 	o := &s.options
 	if o.PublicHost == "" && o.Port.Keys != nil {
-		bound, _, _ := net.SplitHostPort(o.Port.Address) // it has been listened on
 		if own := o.Port.Keys.Credentials().Certificates; len(own) > 0 && own[0].Leaf != nil {
-			return certifiedHost(own[0].Leaf, bound, local)
+			return s.hosts.hostFor(own[0].Leaf, local)
 		}
 	}
 	return cmp.Or(o.PublicHost, local.String())

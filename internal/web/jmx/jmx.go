@@ -67,6 +67,9 @@ type Options struct {
 	PublicPort int
 	// Path is a name of the server in the registry, in addition to BoundName. It may be "".
 	Path string
+	// Identity tells this port from those of other brokers, which refuse the stubs of this one. If it
+	// is the same in the next run, a client's stub outlasts a restart.
+	Identity string
 	// Domain is that of mbean.Options.
 	Domain string
 	Log    *slog.Logger
@@ -75,6 +78,7 @@ type Options struct {
 // Server answers the connections of one port.
 type Server struct {
 	options       Options
+	id            rmi.ObjectID // of the object that checks logins
 	beans         atomic.Pointer[mbean.Server]
 	sessions      sessions
 	registrations registrations
@@ -83,7 +87,7 @@ type Server struct {
 
 // New returns a server for the MBeans of a subject.
 func New(subject operate.Subject, o Options) *Server {
-	s := &Server{options: o, running: make(chan struct{}, maxRunning)}
+	s := &Server{options: o, id: serverID(o.Identity), running: make(chan struct{}, maxRunning)}
 	s.SetSubject(subject)
 	return s
 }

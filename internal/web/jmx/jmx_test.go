@@ -108,23 +108,29 @@ func TestOnlyTheIDOfASessionOpensTheMBeans(t *testing.T) {
 	id := s.sessions.open(Operator{}, netip.Addr{}).id
 	expect(t, s, callOf(id, "getDomains", nil), "org.apache.activemq")
 	expect(t, s, callOf(rmi.NewObjectID(), "getDomains", nil), ended)
-	for _, other := range []rmi.ObjectID{rmi.Registry, rmi.Collector, serverID} {
+	for _, other := range []rmi.ObjectID{rmi.Registry, rmi.Collector, s.id} {
 		expect(t, s, callOf(other, "getDomains", nil), "does not know the method")
 	}
 	expect(t, s, callOf(id, "getDomains", serial.New(eventObject)), "subject delegation")
 	expect(t, s, slices.Concat(callOf(id, "close"), callOf(id, "getDomains", nil)), ended)
 }
 
+func TestABrokerRefusesTheStubOfAnother(t *testing.T) {
+	login := callOf(newServer(Options{Identity: "mq2"}).id, "newClient", nil)
+	expect(t, newServer(Options{Identity: "mq1"}), login, "not the broker that you have asked for")
+	expect(t, newServer(Options{Identity: "mq2"}), login, "RMIConnectionImpl_Stub")
+}
+
 func TestWithTLSAPlainSocketReachesNeitherTheLoginNorASession(t *testing.T) {
 	s := newServer(Options{TLS: &tls.Config{}})
-	expect(t, s, callOf(serverID, "newClient", nil), "requires TLS")
+	expect(t, s, callOf(s.id, "newClient", nil), "requires TLS")
 	expect(t, s, callOf(s.sessions.open(Operator{}, netip.Addr{}).id, "close"), "requires TLS")
 }
 
 func TestACallIsSmallerBeforeTheLogin(t *testing.T) {
 	s := newServer(Options{})
 	id := s.sessions.open(Operator{}, netip.Addr{}).id
-	expect(t, s, callOf(serverID, "newClient", make([]byte, MaxLoginBytes)), "longer than 65536")
+	expect(t, s, callOf(s.id, "newClient", make([]byte, MaxLoginBytes)), "longer than 65536")
 	expect(t, s, callOf(id, "isRegistered", make([]byte, MaxLoginBytes), nil), "\x77\x10\x01")
 	expect(t, s, callOf(id, "isRegistered", make([]byte, MaxCallBytes), nil), "longer than 4194304")
 }
@@ -224,7 +230,7 @@ func FuzzCalls(f *testing.F) {
 	filter := serial.New(&serial.Class{Name: management + "NotificationFilterSupport",
 		Fields: []string{"L enabledTypes"}}, serial.List(serial.ArrayList, registered))
 	for _, seed := range [][]byte{
-		callOf(serverID, "newClient", texts("ann", "s3cret")),
+		callOf(serverID(""), "newClient", texts("ann", "s3cret")),
 		callOf(id, "queryMBeans", nameObject("java.*:*"), marshal(doubled(2)), nil),
 		callOf(id, "getAttributes", nameObject("java.lang:type=Memory"), texts("HeapMemoryUsage"), nil),
 		callOf(id, "getMBeanInfo", delegate, nil),

@@ -2,6 +2,7 @@ package jmx
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"sync"
 
 	"hopwire/internal/java/rmi"
@@ -29,8 +30,11 @@ const (
 // BoundName is the name of the server in the registry, and so the end of its URL.
 const BoundName = "jmxrmi"
 
-// serverID is the same in every run, so that a client's stub outlasts a restart.
-var serverID = rmi.ObjectID{7: 3}
+func serverID(identity string) (id rmi.ObjectID) {
+	sum := sha256.Sum256([]byte(identity))
+	copy(id[:], sum[:])
+	return id
+}
 
 // The methods of the registry and of the collector, in the order of their numbers.
 var (
@@ -84,8 +88,11 @@ func (c *call) route(next *rmi.Call) (*method, *exception) {
 		m = numbered(collectorMethods)
 	case c.server.options.TLS != nil && !c.Secure:
 		return nil, throw(rmi.AccessException, "this JMX port requires TLS")
-	case next.Object == serverID:
+	case next.Object == c.server.id:
 		m = serverMethods()[next.Hash]
+	case serverMethods()[next.Hash] != nil:
+		return nil, throw(rmi.NoSuchObjectException, "this is not the broker that you have asked for;"+
+			" start that broker with a --jmx-public-address that leads to it alone")
 	default:
 		if c.session = c.server.sessions.find(next.Object); c.session == nil {
 			return nil, errSessionEnded()
@@ -112,7 +119,7 @@ func lookUp(c *call) (serial.Value, error) {
 	if name := c.server.boundName(); c.text(0) != name && c.text(0) != BoundName {
 		return nil, throw(rmi.NotBoundException, "%.100s; end the URL with /%s", c.text(0), name)
 	}
-	return c.stub(serverStub, serverID), nil
+	return c.stub(serverStub, c.server.id), nil
 }
 
 func renewLeases(c *call) (serial.Value, error) {
