@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -162,4 +163,17 @@ func TestBrowseShowsRedeliveriesAndQuotesNoStringInAPipe(t *testing.T) {
 		must.OK(t, conn.Close(t.Context()))
 	}
 	eventually(t, `header  RedeliveryCounter = 2\n`, "browse", at, "Q")
+}
+
+func TestAnExportToStandardOutputCanBeSentAgain(t *testing.T) {
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	t.Chdir(t.TempDir())
+	url := "--brokerUrl=" + b.URL()
+	expect(t, exitDone, ``, "producer", url, "Q", "--messageCount", "2", "--message", "hello")
+	out := piped(t, "", "browse", url, "Q", "--export", "-")
+	if files, _ := os.ReadDir("."); strings.Count(out, "\n") != 2 || len(files) > 0 {
+		t.Fatalf("the output is %q, and the files are %v", out, files)
+	}
+	piped(t, out, "producer", url, "COPY", "--from", "-")
+	expect(t, exitDone, `hello.*hello.*2 messages`, "browse", url, "COPY")
 }

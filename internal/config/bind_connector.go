@@ -9,20 +9,41 @@ import (
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/netio/address"
 )
 
 // scheme returns the scheme of a transport URI, or nil after a problem.
 func (b *builder) scheme(u *URI, at Pos) *schema.Scheme {
 	s := schema.SchemeNamed(u.Scheme)
 	if s == nil {
-		var names []string
-		for _, known := range schema.Schemes() {
-			names = append(names, known.Name)
-		}
-		b.Problem(at, "unknown transport scheme %s", u.Scheme).
-			Fix("%s", b.suggest(u.Scheme, names, "use tcp://host:port"))
+		b.Problem(at, "unknown transport scheme %s", u.Scheme).Fix("%s", b.schemeAdvice(u.Scheme))
 	}
 	return s
+}
+
+// schemeAdvice suggests a known scheme in place of an unknown one. It never drops TLS.
+func (b *builder) schemeAdvice(unknown string) string {
+	isSecure := address.AsksForTLS(unknown)
+	var names []string
+	for _, known := range schema.Schemes() {
+		if !isSecure || address.AsksForTLS(known.Name) {
+			names = append(names, known.Name)
+		}
+	}
+	if !isSecure {
+		return b.suggest(unknown, names, "use tcp://host:port")
+	}
+	// A client's form, such as mqtts, or one with a suffix that the protocol does not take.
+	for _, protocol := range []string{"amqp+ws", "ws", "stomp", "mqtt", "amqp", "auto"} {
+		if strings.HasPrefix(unknown, protocol) {
+			secure := protocol + "+ssl"
+			if strings.HasSuffix(protocol, "ws") {
+				secure = protocol + "s"
+			}
+			return "use " + secure + "://host:port"
+		}
+	}
+	return b.suggest(unknown, names, "use ssl://host:port")
 }
 
 // uri parses an attribute that is a URI; nil after a problem.

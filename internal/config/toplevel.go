@@ -11,6 +11,11 @@ import (
 
 // file reads the brokers of a document, and reports what else it holds.
 func (b *builder) file(root *spring.Node, c *Config) {
+	if root.Name == "configuration" && strings.HasPrefix(root.NS, "urn:activemq") {
+		b.Problem(root.Pos, "this is a broker.xml of ActiveMQ Artemis, which Hopwire does not read").
+			Fix("name an activemq.xml of ActiveMQ Classic, or let hopwire init write one")
+		return
+	}
 	if !spring.IsContainer(root) && !b.isBroker(root) {
 		b.Problem(root.Pos, "the root element <%s> is neither <beans> nor <broker>", root.Raw).
 			Fix("%s", b.suggest(root.Name, []string{"beans", "broker"},

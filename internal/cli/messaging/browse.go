@@ -85,7 +85,7 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	if c.Export != nil {
-		return exportTo(*c.Export, func(file io.Writer) (bool, error) {
+		return exportTo(*c.Export, s.Out, func(file io.Writer) (bool, error) {
 			return c.browseAll(ctx, s, queues, file)
 		})
 	}
@@ -110,7 +110,7 @@ func (c *Browse) browseAll(ctx context.Context, s *command.Streams, queues []*cl
 		return false, err
 	}
 	shown, summaries, complete := 0, s.Out, true
-	if c.JSON {
+	if c.printsRecords() {
 		summaries = s.Err
 	}
 	for _, q := range queues {
@@ -144,6 +144,11 @@ func (c *Browse) browseAll(ctx context.Context, s *command.Streams, queues []*cl
 	}
 	c.noteElsewhere(ctx, s.Err, conn, queues)
 	return complete, nil
+}
+
+// printsRecords reports whether standard output is for a program, and so must get no summary.
+func (c *Browse) printsRecords() bool {
+	return c.JSON || (c.Export != nil && *c.Export == standardOutput)
 }
 
 // queues parses the queue names. It also accepts queue:NAME, as ActiveMQ's browse does.

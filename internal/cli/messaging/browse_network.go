@@ -75,7 +75,7 @@ func (c *Browse) runManaged(ctx context.Context, s *command.Streams, f target.Fl
 ) (err error) {
 	m := &managedBrowse{Browse: c, streams: s, summaries: s.Out,
 		coverage: allbrokers.Coverage{Complete: true}}
-	if c.JSON {
+	if c.printsRecords() {
 		m.summaries = s.Err
 	}
 	if m.filter, err = c.Filter(); err != nil {
@@ -90,7 +90,7 @@ func (c *Browse) runManaged(ctx context.Context, s *command.Streams, f target.Fl
 	if c.Export == nil {
 		err = m.browseQueues(ctx, queues, s.Out)
 	} else {
-		err = exportTo(*c.Export,
+		err = exportTo(*c.Export, s.Out,
 			func(file io.Writer) (bool, error) { return true, m.browseQueues(ctx, queues, file) })
 	}
 	switch {

@@ -80,9 +80,20 @@ func (e incompleteError) Error() string {
 		" again"
 }
 
-// exportTo calls write with a new file that only its owner can read. It removes the file after a
-// failure or an interrupt. write reports whether the broker has shown all messages.
-func exportTo(path string, write func(io.Writer) (complete bool, err error)) error {
+// standardOutput is the path that stands for it.
+const standardOutput = "-"
+
+// exportTo calls write with a new file that only its owner can read, or with stdout. It removes the
+// file after a failure or an interrupt. write reports whether the broker has shown all messages.
+func exportTo(path string, stdout io.Writer,
+	write func(io.Writer) (complete bool, err error)) error {
+	if path == standardOutput {
+		complete, err := write(stdout)
+		if err == nil && !complete {
+			return incompleteError{"the output"}
+		}
+		return err
+	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return command.FileError{Err: fmt.Errorf("--export needs a new file: %w", err)}

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,9 +45,9 @@ func Split(text string) (Address, error) {
 	_, notPort := strconv.Atoi(rest)
 	switch {
 	case text == "":
-		return a, syntaxError("the address is empty")
+		return a, a.syntaxError("the address is empty")
 	case !found || !IsScheme(scheme) || notPort == nil:
-		return a, syntaxError("the scheme is missing")
+		return a, a.syntaxError("the scheme is missing")
 	}
 	a.Scheme = strings.ToLower(scheme)
 	host, found := strings.CutPrefix(rest, "//")
@@ -86,9 +87,9 @@ func isHost(text string) bool {
 func (a Address) Reachable() error {
 	switch {
 	case a.Bare:
-		return syntaxError("// is missing after %s:", a.Scheme)
+		return a.syntaxError("// is missing after %s:", a.Scheme)
 	case a.Host == "":
-		return syntaxError("the host is missing")
+		return a.syntaxError("the host is missing")
 	}
 	return nil
 }
@@ -102,23 +103,23 @@ func (a *Address) setHostPort(text string) error {
 	case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]"):
 		a.Host = text[1 : len(text)-1]
 	case strings.ContainsAny(text, "[]"):
-		return syntaxError("the brackets do not match (an IPv6 address looks like [::1]:61616)")
+		return a.syntaxError("the brackets do not match (an IPv6 address looks like [::1]:61616)")
 	case strings.Contains(text, ","):
 		return errSeveral
 	case strings.Count(text, ":") > 1:
-		return syntaxError("an IPv6 address needs brackets, as in tcp://[::1]:61616")
+		return a.syntaxError("an IPv6 address needs brackets, as in tcp://[::1]:61616")
 	default:
 		a.Host = text
 	}
 	if a.Port != "" || err == nil {
 		n, err := strconv.Atoi(a.Port)
 		if err != nil || n < 0 || n > 65535 {
-			return syntaxError("%s is not a port from 0 to 65535", shownPort(a.Port))
+			return a.syntaxError("%s is not a port from 0 to 65535", shownPort(a.Port))
 		}
 		a.Port = strconv.Itoa(n)
 	}
 	if strings.ContainsAny(a.Host, " \t\r\n\"'<>\\,;()") {
-		return syntaxError("%q is not a host name", a.Host)
+		return a.syntaxError("%q is not a host name", a.Host)
 	}
 	return nil
 }
@@ -132,8 +133,24 @@ func shownPort(text string) string {
 	return "the text after the host's colon"
 }
 
-func syntaxError(format string, args ...any) error {
-	return advice.Add(fmt.Errorf(format, args...), "use tcp://host:port")
+// AsksForTLS reports whether a scheme is meant to be encrypted, even if it is not a known one.
+func AsksForTLS(scheme string) bool {
+	scheme = strings.ToLower(scheme)
+	for part := range strings.SplitSeq(scheme, "+") {
+		if slices.Contains([]string{"wss", "https", "amqps", "mqtts", "stomps", "tcps"}, part) {
+			return true
+		}
+	}
+	return strings.Contains(scheme, "ssl") || strings.Contains(scheme, "tls")
+}
+
+// syntaxError advises a correct form. That form never drops the TLS that the address asks for.
+func (a Address) syntaxError(format string, args ...any) error {
+	scheme := "tcp"
+	if AsksForTLS(a.Scheme) {
+		scheme = a.Scheme
+	}
+	return advice.Add(fmt.Errorf(format, args...), "use "+scheme+"://host:port")
 }
 
 // IsScheme reports whether s is a valid URI scheme, in any letter case.
