@@ -554,3 +554,48 @@ func pageOutPending(d *dest.Destination) {
 	d.Queue.EachPending(func(e *queue.Entry) bool { next = e; return false })
 	d.Expire(next)
 }
+
+// This is the strategy of the container's default file.
+func TestOnlyAStuckSubscriberThatWouldBlockSendersIsAborted(t *testing.T) {
+	const tempBytes, perSecond = 20 << 20, 20 // messages of 10,000 bytes
+	strategy := withSlowStrategy(policy.AbortSlowAck, func(s *policy.SlowConsumer) {
+		s.OnlyIfSpaceIsShort = true
+		s.AbortConnection = true
+		s.MaxTimeSinceLastAck = 5 * time.Second
+		s.MaxSlowCount = 1
+	})
+	h := startBroker(t, nil, func(o *Options) {
+		withTempStore(o)
+		strategy(o)
+		o.TempLimitBytes = tempBytes
+	})
+	topic := topicNamed("T")
+	stuck, slow := h.connect("stuck", "stuck", "", nil), h.connect("slow", "slow", "", nil)
+	durable := h.connect("durable", "durable", "", nil)
+	stuck.consumeWith("stuck", topic, 2, "")
+	slowID := slow.consumeWith("slow", topic, 2, "")
+	durable.do(&message.ConsumerInfo{Destination: topic, PrefetchSize: 2, SubscriptionName: "s",
+		ID: message.ConsumerID{Connection: "durable", Session: 1, Value: 1}})
+	acknowledge := func() {
+		slow.do(&message.MessageAck{Consumer: slowID, Destination: topic, Count: 1,
+			Type: message.IndividualAck})
+	}
+	sent := int64(0)
+	for !stuck.conn.Closed {
+		h.sendBurst(topic, sent+1, sent+perSecond, 0) // fails if a send is blocked
+		sent += perSecond
+		acknowledge()
+		h.advance(time.Second)
+	}
+	if sent < 10*perSecond || slow.conn.Closed || durable.conn.Closed {
+		t.Errorf("after %d messages; closed are the slow one: %t, the durable one: %t", sent,
+			slow.conn.Closed, durable.conn.Closed)
+	}
+	for range sent {
+		acknowledge()
+		h.run()
+	}
+	if n := int64(len(slow.delivered)); n != sent {
+		t.Errorf("the slow subscriber has got %d of %d messages", n, sent)
+	}
+}

@@ -103,7 +103,9 @@ func (c *containerCommand) configure(s *command.Streams) error {
 	case e.Mounted:
 		start.Files = []string{e.File}
 	default:
-		e.Notes = append(e.Notes, "there is no "+e.File+", so the default configuration applies")
+		if err := e.UseDefaultBroker(); err != nil {
+			return command.UsageError(err.Error())
+		}
 	}
 	start.OneHop = start.OneHop || !c.Routing
 	start.implied = slices.Collect(maps.Keys(e.Defines))

@@ -83,7 +83,7 @@ func TestTheMountsOfAnotherImageAreNamedWithTheSettingsThatUseThem(t *testing.T)
 	}
 }
 
-func TestTheVariablesOfAnotherImageAreNamedAndLockOutNoClient(t *testing.T) {
+func TestWithAFileTheVariablesOfAnotherImageAreOnlyNamed(t *testing.T) {
 	inContainer(t)
 	t.Setenv("ACTIVEMQ_ADMIN_LOGIN", "PLANTED1")
 	t.Setenv("ACTIVEMQ_ADMIN_PASSWORD", "PLANTED2")
@@ -97,14 +97,33 @@ func TestTheVariablesOfAnotherImageAreNamedAndLockOutNoClient(t *testing.T) {
 			t.Errorf("the exit code is %d; want 0, no value, and a warning: %v\n%s", code, want, out)
 		}
 	}
-	expectWarning(false) // this image's variables are set too
+	open := writeBroker(t, "")
+	expectWarning(false, open) // this image's variables are set too
 
 	t.Setenv("ACTIVEMQ_CONNECTION_USER", "")
 	t.Setenv("ACTIVEMQ_CONNECTION_PASSWORD", "")
-	expectWarning(true)
+	expectWarning(true, open)
 	expect(t, exitUsage, `refused by --strict-listeners`, // clients still need no login
-		"container", "--check", "--http=off", "--strict-listeners")
+		"container", "--check", "--http=off", "--strict-listeners", open)
 	expectWarning(false, writeBroker(t, `<plugins><simpleAuthenticationPlugin><users>
 		<authenticationUser username="${ACTIVEMQ_ADMIN_LOGIN}" password="${ACTIVEMQ_ADMIN_PASSWORD}"
 		groups="users"/></users></simpleAuthenticationPlugin></plugins>`))
+}
+
+func TestWithoutAFileAContainerNeedsALoginOrTheWishForNone(t *testing.T) {
+	inContainer(t)
+	t.Setenv("ACTIVEMQ_CONNECTION_USER", "")
+	t.Setenv("ACTIVEMQ_CONNECTION_PASSWORD", "")
+	const refusal = `ACTIVEMQ_CONNECTION_USER.*HOPWIRE_ALLOW_ANONYMOUS=true`
+	check := []string{"container", "--check", "--http=off"}
+	expect(t, exitUsage, refusal, check...)
+	t.Setenv("ACTIVEMQ_ADMIN_PASSWORD", "only the console's")
+	t.Setenv("ACTIVEMQ_USERNAME", "app")
+	t.Setenv("HOPWIRE_ALLOW_ANONYMOUS", "false")
+	expect(t, exitUsage, refusal, check...)
+	t.Setenv("HOPWIRE_ALLOW_ANONYMOUS", "true")
+	expect(t, exitDone, `there is no authentication`, check...)
+	t.Setenv("ACTIVEMQ_PASSWORD", "secret")
+	expect(t, exitDone, `HOPWIRE_ALLOW_ANONYMOUS has no effect`,
+		append(check, "--strict-listeners")...)
 }

@@ -195,6 +195,12 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	b.duplicateWindow(n, e)
 	e.MaxDeliveryAttempts = n.int("maxDeliveryAttempts")
 	e.ForgetsDeliveries = !n.bool("persistJMSRedelivered")
+	if n.has("maxPageSize") {
+		e.MaxPageSize = n.int("maxPageSize")
+	}
+	if n.has("blockedProducerWarningInterval") {
+		e.BlockedProducerWarningInterval = n.millis("blockedProducerWarningInterval")
+	}
 	e.MaxBrowsePageSize = n.int("maxBrowsePageSize")
 	e.AlwaysRetroactive = n.bool("alwaysRetroactive")
 	e.AllowTempDestinationStealing = n.bool("allowTempDestinationStealing")
@@ -344,6 +350,7 @@ func slowConsumer(n *bean) policy.SlowConsumer {
 		s.Kind = policy.AbortSlowAck
 		s.MaxTimeSinceLastAck = n.millis("maxTimeSinceLastAck")
 		s.IgnoreIdleConsumers = n.bool("ignoreIdleConsumers")
+		s.OnlyIfSpaceIsShort = n.bool("onlyIfSpaceIsShort")
 	}
 	return s
 }

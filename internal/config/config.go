@@ -93,7 +93,9 @@ type Config struct {
 	Web         *Web  // nil if the file has no web server that can be served
 	WebRealm    *JAAS // nil without Options.WebRealm
 	JMX         JMX
-	Notices     []Notice // in file order
+	// JolokiaPolicy is the path of jolokia-access.xml, which need not exist.
+	JolokiaPolicy string
+	Notices       []Notice // in file order
 	// GuessedBase is set if the file uses ${activemq.base} and its value was guessed from a directory
 	// that is not called conf.
 	GuessedBase string
@@ -363,6 +365,7 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 		b.keepStoreWithoutJava(root, c.Broker())
 		b.addOtherKahaDBs(&c.Broker().Persistence)
 		c.JMX = b.jmx(c.Broker())
+		c.JolokiaPolicy = b.jolokiaPolicy()
 	}
 	b.reportJava()
 	b.warnNewer()

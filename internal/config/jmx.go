@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -69,6 +70,13 @@ func (b *builder) jmx(broker *Broker) JMX {
 		b.managementContext(context, &j, hasAgentPort)
 	}
 	return j
+}
+
+// jolokiaPolicy returns the file that ActiveMQ's start script names in the property jolokia.conf.
+func (b *builder) jolokiaPolicy() string {
+	named := cmp.Or(b.opts.Defines["jolokia.conf"], b.java.Options.Properties()["jolokia.conf"])
+	return cmp.Or(strings.TrimPrefix(named, "file:"),
+		filepath.Join(b.directories["activemq.conf"], "jolokia-access.xml"))
 }
 
 func protectsAgent(property string) bool {

@@ -21,6 +21,7 @@ import (
 	"hopwire/internal/store/disk"
 	"hopwire/internal/web"
 	"hopwire/internal/web/fileserver"
+	"hopwire/internal/web/jolokia"
 )
 
 // withoutHTTP ends the warning about a web server that cannot be served.
@@ -46,6 +47,9 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 	}
 	if err := allbrokers.CheckFile(s.httpPeersFile()); err != nil {
 		warnings = append(warnings, err.Error()+"; until then, this broker cannot manage the others")
+	}
+	if _, err := jolokia.ReadPolicy(s.config.JolokiaPolicy); err != nil {
+		warnings = append(warnings, err.Error()+"; Jolokia refuses all requests, so correct it")
 	}
 	more, err := configcheck.WebFiles(plan, s.options.HTTP.StockPasswords)
 	switch o := &s.options.HTTP; {
@@ -77,6 +81,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		NotLive:   func() string { return h.notLive(b) },
 		NoClients: func() string { return h.noClients(b, waiting) },
 		NotJoined: func() string { return h.notJoined(b, waiting) }}
+	h.options.JolokiaPolicy, _ = jolokia.ReadPolicy(s.config.JolokiaPolicy) // Check has warned
 	h.options.OnRefusedLogin = func(reason message.Reason, address, user, why string) {
 		h.count(b, failure.Failure{Reason: reason, Text: why,
 			Client: event.Client{Protocol: "HTTP", User: user, Address: address}})

@@ -98,7 +98,8 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		{metrics.Path, sync.OnceValue(func() http.Handler { return metrics.New(subject) }),
 			make(slots, maxScrapes)},
 		{jolokia.Prefix, sync.OnceValue(func() http.Handler {
-			return jolokia.New(mbean.NewServer(subject, mbean.Options{Log: o.Log, Domain: o.JMXDomain}))
+			beans := mbean.NewServer(subject, mbean.Options{Log: o.Log, Domain: o.JMXDomain})
+			return jolokia.New(beans, o.JolokiaPolicy)
 		}), make(slots, maxJolokia)},
 		{classic.XMLPrefix, activeMQ, nil},
 		{classic.MessagePrefix, activeMQ, make(slots, maxStreams)},

@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/web/api"
+	"hopwire/internal/web/jolokia"
 )
 
 // Port is an address to listen on.
@@ -45,6 +46,8 @@ type Options struct {
 	Allows func(netip.Addr) bool
 	// JMXDomain is the jmxDomainName of Jolokia's MBeans, or "".
 	JMXDomain string
+	// JolokiaPolicy restricts /api/jolokia, and nothing else.
+	JolokiaPolicy jolokia.Policy
 	// Messages turns on /api/message.
 	Messages bool
 	// MessageSessions lets a cookie keep a topic's consumer between requests to /api/message.

@@ -148,7 +148,7 @@ func (i *image) testDemo(t *testing.T) {
 }
 
 func (i *image) testDefaults(t *testing.T) {
-	s := i.spec(t)
+	s := i.spec(t, "HOPWIRE_ALLOW_ANONYMOUS=true")
 	c := i.start(t, s)
 	c.Await("set ACTIVEMQ_WEB_PASSWORD")
 	c.Await("/opt/apache-activemq/data/kahadb")
@@ -199,7 +199,8 @@ func (i *image) testMistakes(t *testing.T) {
 		{"ACTIVEMQ_CONNECTION_PASSWORD=secret", "", "set both"},
 		{"ACTIVEMQ_WEB_USER=a:b\nc", "", "ACTIVEMQ_WEB_USER may have"},
 		{"A=", "activemq start", "activemq start is not supported"},
-		{"A=", "--hand-over=1m", "this is not a pod"},
+		{"A=", "", "set HOPWIRE_ALLOW_ANONYMOUS=true"},
+		{"HOPWIRE_ALLOW_ANONYMOUS=true", "--hand-over=1m", "this is not a pod"},
 		{"A=", "/missing.xml", "no such file"},
 	} {
 		s := i.spec(t, x.env)

@@ -97,7 +97,7 @@ func normal(value any) string {
 // unequal are the attributes of which only the type is compared.
 var unequal = regexp.MustCompile(`^(` + strings.Join([]string{
 	`.*Time|.*Timestamp|Uptime.*|BrokerId|BrokerVersion|DataDirectory|MemoryUsageByteCount`,
-	`StorePercentUsage|StoreMessageSize|MessagesCachedCount`,
+	`CursorMemoryUsage|StorePercentUsage|StoreMessageSize|MessagesCachedCount`,
 	// ActiveMQ counts its advisory topics and their messages, and its bridge's own connections.
 	`Total(Managed)?TopicsCount|Total(Enqueue|Dequeue|Consumer|Connections)Count`,
 	`CurrentConnectionsCount|(Average|Min|Max)MessageSize`,

@@ -47,7 +47,7 @@ var differences = []difference{
 // volatile matches the attributes that depend on the time or on the store. Only their types are
 // compared.
 var volatile = regexp.MustCompile(` (.*Time|.*Timestamp|Uptime.*|MemoryUsageByteCount|` +
-	`StorePercentUsage|JobSchedulerStorePercentUsage)$`)
+	`CursorMemoryUsage|StorePercentUsage|JobSchedulerStorePercentUsage)$`)
 
 // leftOutRows has the row of "Left out" for each of ActiveMQ's classes.
 var leftOutRows = map[string]string{"BrokerView": "broker", "QueueView": "destination|queue",

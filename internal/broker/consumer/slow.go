@@ -128,8 +128,11 @@ func (c *Consumer) CheckSlow(p *policy.Entry) (d *dest.Destination, why string) 
 	unacked := c.window.Len() + c.topicInFlight - c.window.Exempt()
 	if strategy.Kind == policy.AbortSlowAck {
 		silent := now - s.lastAck
-		if strategy.MaxTimeSinceLastAck < 0 || silent <= strategy.MaxTimeSinceLastAck ||
-			unacked == 0 && strategy.IgnoreIdleConsumers {
+		isExempt := unacked == 0 && strategy.IgnoreIdleConsumers
+		if strategy.OnlyIfSpaceIsShort {
+			isExempt = c.backlog.Len() == 0 || !c.m.spaceIsShort(d)
+		}
+		if strategy.MaxTimeSinceLastAck < 0 || silent <= strategy.MaxTimeSinceLastAck || isExempt {
 			s.count = 0
 			return d, ""
 		}
@@ -154,6 +157,19 @@ func (c *Consumer) CheckSlow(p *policy.Entry) (d *dest.Destination, why string) 
 			slow.Round(time.Second/10), plural.Of(unacked, "message"))
 	}
 	return d, ""
+}
+
+// spaceIsShort reports whether the backlogs of a topic's subscribers may soon block senders. Half
+// of the temp store's space is the margin for the time that it takes to notice a stuck subscriber.
+func (m *Manager) spaceIsShort(topic *dest.Destination) bool {
+	temp := &m.dests.Temp
+	if !temp.Helps(topic) || temp.Full() {
+		return topic.MemoryFull() || temp.MemoryShort()
+	}
+	space := temp.Space()
+	nearsLimit := temp.LimitBytes() > 0 && 2*space.UsedBytes >= temp.LimitBytes()
+	fillsDisk := space.FreeBytes >= 0 && space.UsedBytes >= space.FreeBytes-space.ReserveBytes
+	return nearsLimit || fillsDisk
 }
 
 // Abort asks the client to close the consumer, and closes it after AbortGrace if the client has

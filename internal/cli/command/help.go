@@ -205,7 +205,8 @@ var flagHelp = map[string]string{
 
 	"browseDest": "Queue names. A wildcard, A.* (one element) or A.> (any number), or a list, A,B," +
 		" shows the messages of all matching queues. Quote wildcards in the shell.",
-	"browseExport": "Write the messages to a new file, which hopwire producer --from sends again.",
+	"browseExport": "Write the messages to a new file, which hopwire producer --from sends again." +
+		" - is standard output.",
 	"browseBroker": "Read as an operator from the broker with this name, as hopwire purge does." +
 		" The login is then that of the HTTP port.",
 	"browseHTTP": "Like --broker, for a broker's HTTP port, such as https://USER@HOST:8161.",
@@ -263,8 +264,8 @@ unreachable.`,
 the variables of ActiveMQ's image: ACTIVEMQ_CONNECTION_USER and _PASSWORD for clients,
 ACTIVEMQ_WEB_USER and _PASSWORD for the console on port 8161, and the -D options in ACTIVEMQ_OPTS.
 It runs /opt/apache-activemq/conf/activemq.xml with --one-hop, or without that file a broker with
-the image's five ports. The arguments "activemq console" are accepted, and "hopwire COMMAND" runs
-that command instead.`,
+the image's five ports, which needs a login for clients or HOPWIRE_ALLOW_ANONYMOUS=true. The
+arguments "activemq console" are accepted, and "hopwire COMMAND" runs that command instead.`,
 	"dead-letters": `Reads each queue, and counts its messages by their original destination and
 their property dlqDeliveryFailureCause. Words with a digit count as equal, and are shown as #.
 Without a name, it reads every dead letter queue that has messages. It exits with 1 if the broker

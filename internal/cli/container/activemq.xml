@@ -7,10 +7,13 @@
     <destinationPolicy>
       <policyMap>
         <policyEntries>
+          <!-- A subscriber that falls behind keeps its messages. One that is not durable and is stuck
+               is disconnected before its backlog blocks the senders. -->
           <policyEntry topic=">">
-            <pendingMessageLimitStrategy>
-              <constantPendingMessageLimitStrategy limit="1000"/>
-            </pendingMessageLimitStrategy>
+            <slowConsumerStrategy>
+              <abortSlowAckConsumerStrategy onlyIfSpaceIsShort="true" abortConnection="true"
+                  maxTimeSinceLastAck="5000" maxSlowCount="1" checkPeriod="1000"/>
+            </slowConsumerStrategy>
           </policyEntry>
         </policyEntries>
       </policyMap>

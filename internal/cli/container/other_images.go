@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// Other images of ActiveMQ have other directories and variables. Hopwire only warns about them:
-// using one would change the store or lock out the clients of a container that works without it.
+// Other images of ActiveMQ have other directories and variables. Their logins apply to the default
+// configuration; see UseDefaultBroker. Hopwire only warns about the rest, because using it would
+// change the store or the users of a container that works without it.
 
 // otherHomes match the directories beside ACTIVEMQ_HOME in which other images install ActiveMQ.
 var otherHomes = []string{"activemq", "apache-activemq-*"}
@@ -99,6 +100,9 @@ func (e *Environment) ignoredVariables(file string) (warnings []string) {
 	}
 	hasModules := jaasPlugin.Match(xmlComment.ReplaceAll(text, nil))
 	for _, group := range otherVariables {
+		if isLogin := group.replacements[0].variable != ""; isLogin && file == "" {
+			continue
+		}
 		var names, advice []string
 		for _, name := range group.names {
 			if e.variable(name) != "" && !bytes.Contains(text, []byte(name)) {

@@ -106,6 +106,8 @@ var policyElements = []*Element{
 				"a consumer is slow after this long without an acknowledgement. Less than 0 means never"),
 			attr("ignoreIdleConsumers", Bool, "true", Supported,
 				"a consumer that has no messages is not slow"),
+			attr("onlyIfSpaceIsShort", Bool, "false", Supported, "aborts only non-durable topic "+
+				"subscribers with a backlog, and only once the temp store has used half of its space").own(),
 		}, slowAttributes...)},
 	{Name: "storeCursor", Status: NoEffect,
 		Doc: "waiting messages are in the store, which is the default"},

@@ -44,6 +44,10 @@ type Entry struct {
 	// MaxBrowsePageSize is how many messages a browser sees, 0 all of them; default 400, 0 without
 	// entry.
 	MaxBrowsePageSize int
+	// MaxPageSize and BlockedProducerWarningInterval have no effect, and are only shown in the MBeans.
+	// They are 0 unless the file sets them.
+	MaxPageSize                    int
+	BlockedProducerWarningInterval time.Duration
 	// AlwaysRetroactive treats every non-durable topic consumer as retroactive; default false.
 	AlwaysRetroactive bool
 	// AllowTempDestinationStealing lets other connections consume a temporary destination;

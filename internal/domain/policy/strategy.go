@@ -265,6 +265,7 @@ type SlowConsumer struct {
 	IgnoreNetworkConsumers bool          // default true
 	MaxTimeSinceLastAck    time.Duration // AbortSlowAck; default 30 s
 	IgnoreIdleConsumers    bool          // AbortSlowAck; default true
+	OnlyIfSpaceIsShort     bool          // AbortSlowAck; default false
 }
 
 // NewSlowConsumer returns a strategy of a kind with its defaults.

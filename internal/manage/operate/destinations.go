@@ -123,6 +123,12 @@ type Policy struct {
 	Prioritized         bool `json:"prioritized"`
 	AlwaysRetroactive   bool `json:"alwaysRetroactive"`
 	MaxBrowsePageSize   int  `json:"maxBrowsePageSize"` // 0 is no limit
+
+	// These are for the MBeans only.
+	MaxProducersToAudit, MaxAuditDepth int   `json:"-"`
+	MaxPageSize                        int   `json:"-"` // 0 unless the file sets it
+	BlockedWarningMs                   int64 `json:"-"` // likewise
+	HasMemoryLimit                     bool  `json:"-"`
 }
 
 // SortKey is a column by which a list can be sorted.
@@ -185,6 +191,10 @@ type DestinationPage struct {
 
 // FromDetail converts the core's snapshot of a destination.
 func FromDetail(d *inspect.DestinationDetail) Destination {
+	auditDepth := d.Policy.MaxAuditDepth
+	if d.Name.IsQueue() {
+		auditDepth = d.Policy.MaxQueueAuditDepth
+	}
 	return Destination{Destination: manage.FromDestination(&d.DestinationStatus),
 		Kind: kindNames[d.Name.Kind], PhysicalName: d.Name.Name, Dispatched: d.Counts.Dispatched,
 		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Sizes.Sum, MemoryBytes: d.MemoryBytes,
@@ -197,7 +207,10 @@ func FromDetail(d *inspect.DestinationDetail) Destination {
 		BlockedMs: d.Counts.BlockedMs, GetsDeadLetters: d.GetsDeadLetters,
 		Policy: Policy{ProducerFlowControl: d.Policy.Memory.ProducerFlowControl,
 			Prioritized: d.Policy.Dispatch.Prioritized, AlwaysRetroactive: d.Policy.AlwaysRetroactive,
-			MaxBrowsePageSize: d.Policy.MaxBrowsePageSize}}
+			MaxBrowsePageSize: d.Policy.MaxBrowsePageSize, MaxPageSize: d.Policy.MaxPageSize,
+			MaxProducersToAudit: d.Policy.MaxProducersToAudit, MaxAuditDepth: auditDepth,
+			BlockedWarningMs: d.Policy.BlockedProducerWarningInterval.Milliseconds(),
+			HasMemoryLimit:   d.Policy.Memory.LimitBytes > 0}}
 }
 
 var kindNames = [...]Kind{message.Queue: Queue, message.Topic: Topic, message.TempQueue: TempQueue,

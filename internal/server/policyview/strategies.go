@@ -105,6 +105,7 @@ func slowConsumers(s *policy.SlowConsumer) string {
 	c.addIf(s.MaxSlowDuration > 0, "after it has been slow for "+s.MaxSlowDuration.String())
 	c.addIf(s.MaxSlowCount > 0, "after it was found slow "+plural.Of(s.MaxSlowCount, "time"))
 	c.addIf(s.Kind == policy.AbortSlowAck && !s.IgnoreIdleConsumers, "including idle consumers")
+	c.addIf(s.OnlyIfSpaceIsShort, "only for a non-durable subscriber's backlog, when space is short")
 	c.addIf(!s.IgnoreNetworkConsumers, "including bridges")
 	c = append(c, "checked every "+s.CheckPeriod.String())
 	return c.String()

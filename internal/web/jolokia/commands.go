@@ -14,7 +14,10 @@ const (
 )
 
 // view runs the Jolokia requests of one HTTP request.
-type view struct{ *mbean.View }
+type view struct {
+	*mbean.View
+	policy *Policy
+}
 
 // run executes a request and returns the value of its response.
 func (v view) run(r *request) (value any, err error) {
@@ -25,6 +28,8 @@ func (v view) run(r *request) (value any, err error) {
 	case r.proxied:
 		return nil, mbean.Forbidden("a request with a target is refused: the broker never connects" +
 			" to an address that a request names; send the request to that server")
+	case !r.namesMember() && !v.policy.allowsCommand(r.Type):
+		return nil, mbean.Forbidden("jolokia-access.xml forbids the command %s", r.Type)
 	case r.Type == "list":
 		value, err = v.list(path, &r.options)
 		return value, v.FirstError(err)
@@ -66,7 +71,10 @@ func (v view) read(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	values := v.Values(b, r.attributes)
+	values, err := v.allowedValues(b, r)
+	if err != nil {
+		return nil, err
+	}
 	for _, name := range r.attributes {
 		switch _, err := b.Class.Attribute(name); {
 		case err == nil, r.several && slices.Contains(b.Class.Omitted, name):
@@ -82,6 +90,22 @@ func (v view) read(r *request) (any, error) {
 	return values[r.attributes[0]], nil
 }
 
+// allowedValues reads the attributes of a request. One that the policy forbids fails the request,
+// unless that ignores errors.
+func (v view) allowedValues(b mbean.Bean, r *request) (map[string]any, error) {
+	values := v.Values(b, r.attributes)
+	for name := range values {
+		switch err := v.policy.check("read", b.Name, name); {
+		case err == nil:
+		case r.options.ignoreErrors && (r.several || r.name.IsPattern()):
+			values[name] = fieldsOf(err)
+		default:
+			return nil, err
+		}
+	}
+	return values, nil
+}
+
 // readPattern leaves out the MBeans that have none of the attributes.
 func (v view) readPattern(r *request) (any, error) {
 	beans := v.Find(r.name)
@@ -90,7 +114,11 @@ func (v view) readPattern(r *request) (any, error) {
 	}
 	out := make(object, len(beans))
 	for _, b := range beans {
-		if values := v.Values(b, r.attributes); len(values) > 0 {
+		values, err := v.allowedValues(b, r)
+		if err != nil {
+			return nil, err
+		}
+		if len(values) > 0 {
 			out[b.Name.Format(r.options.canonical)] = values
 		}
 	}
@@ -106,12 +134,23 @@ func (v view) write(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := v.policy.check("write", b.Name, r.attributes[0]); err != nil {
+		return nil, err
+	}
 	return v.Set(b, r.attributes[0], r.Value)
 }
 
 func (v view) exec(r *request) (any, error) {
 	b, err := v.FindOne(r.name)
 	if err != nil {
+		return nil, err
+	}
+	// The request may name the operation with or without its signature.
+	o, err := b.Class.Operation(r.Operation, len(r.Arguments))
+	if err != nil {
+		return nil, err
+	}
+	if err := v.policy.check("exec", b.Name, o.Name, o.Signature()); err != nil {
 		return nil, err
 	}
 	return v.Invoke(b, r.Operation, r.Arguments)

@@ -28,10 +28,13 @@ const (
 	maxAttributes = 200 // named in one Jolokia request
 )
 
-type handler struct{ beans *mbean.Server }
+type handler struct {
+	beans  *mbean.Server
+	policy Policy
+}
 
 // New returns the handler for Prefix and the paths below it.
-func New(beans *mbean.Server) http.Handler { return &handler{beans} }
+func New(beans *mbean.Server, policy Policy) http.Handler { return &handler{beans, policy} }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
@@ -44,7 +47,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(response(nil, nil, err)) // the client may have gone
 		return
 	}
-	v := view{h.beans.View(r.Context())}
+	v := view{h.beans.View(r.Context()), &h.policy}
 	out := operate.NewJSONWriter(w)
 	if bulk {
 		out.Raw("[")

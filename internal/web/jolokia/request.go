@@ -29,6 +29,11 @@ type request struct {
 	options    options
 }
 
+// namesMember reports whether the request is about an attribute or an operation.
+func (r *request) namesMember() bool {
+	return r.Type == "read" || r.Type == "write" || r.Type == "exec"
+}
+
 // options are Jolokia's processing parameters. Unknown ones are ignored.
 type options struct {
 	ignoreErrors   bool

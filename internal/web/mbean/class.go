@@ -164,7 +164,7 @@ func (c *Class) Operation(signature string, count int) (*Operation, error) {
 		if len(o.Parameters) == count && (!typed || slices.Equal(types, o.types())) {
 			return o, nil
 		}
-		known = append(known, name+"("+strings.Join(o.types(), ",")+")")
+		known = append(known, o.Signature())
 	}
 	if known == nil && c.slave {
 		return nil, onSlave(noOperation("%s is not an operation of this MBean", name))
@@ -176,6 +176,9 @@ func (c *Class) Operation(signature string, count int) (*Operation, error) {
 	return nil, BadRequest("%s does not fit the %d given arguments; there is %s", signature, count,
 		strings.Join(known, " and "))
 }
+
+// Signature returns the name with the Java types, such as removeQueue(java.lang.String).
+func (o *Operation) Signature() string { return o.Name + "(" + strings.Join(o.types(), ",") + ")" }
 
 func (o *Operation) types() []string {
 	types := make([]string, len(o.Parameters))

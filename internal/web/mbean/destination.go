@@ -83,11 +83,10 @@ var insideEscape = regexp.MustCompile(`^[qeampst]{1,3}$`)
 // omittedOfDestination lists the attributes of ActiveMQ's destination MBeans that are not served:
 // settings without an effect here, and statistics that Hopwire does not keep.
 var omittedOfDestination = strings.Fields(`AdvancedMessageStatisticsEnabled
-	AdvancedNetworkStatisticsEnabled BlockedProducerWarningInterval DequeuedMessageBrokerInTime
-	DequeuedMessageBrokerOutTime DequeuedMessageClientId DequeuedMessageId DequeuedMessageTimestamp
-	DuplicateFromStoreCount EnableAudit EnqueuedMessageBrokerInTime EnqueuedMessageClientId
-	EnqueuedMessageId EnqueuedMessageTimestamp MaxAuditDepth MaxPageSize MaxProducersToAudit
-	MaxUncommittedExceededCount MemoryUsagePortion Options SendDuplicateFromStoreToDLQ
+	AdvancedNetworkStatisticsEnabled DequeuedMessageBrokerInTime DequeuedMessageBrokerOutTime
+	DequeuedMessageClientId DequeuedMessageId DequeuedMessageTimestamp DuplicateFromStoreCount
+	EnableAudit EnqueuedMessageBrokerInTime EnqueuedMessageClientId EnqueuedMessageId
+	EnqueuedMessageTimestamp MaxUncommittedExceededCount Options SendDuplicateFromStoreToDLQ
 	SlowConsumerStrategy UseCache`)
 
 var destinationInterfaces = []string{jmxPackage + "DestinationViewMBean"}
@@ -100,11 +99,22 @@ var queueClass = &Class{Name: jmxPackage + "QueueView", Description: "A queue",
 	Interfaces: destinationInterfaces,
 	Attributes: slices.Concat(destinationAttributes, []Attribute{
 		attr("Paused", func(d destination) bool { return d.Paused }),
+		// As in ActiveMQ, a queue's cursor shares the queue's memory.
+		attr("CursorMemoryUsage", func(d destination) int64 { return d.MemoryBytes }),
+		attr("CursorPercentUsage", memoryPercent),
 	}),
 	Operations: slices.Concat(sendOperations, browseOperations, queueOperations),
 	Omitted: slices.Concat(omittedOfDestination, strings.Fields(`CacheEnabled CursorFull
-		CursorMemoryUsage CursorPercentUsage MessageGroups MessageGroupType`)),
+		MessageGroups MessageGroupType`)),
 }
+
+// ActiveMQ's defaults for two settings that have no effect here.
+const (
+	defaultPageSize         = 200
+	defaultBlockedWarningMs = 30_000
+)
+
+func memoryPercent(d destination) int { return operate.Percent(d.MemoryBytes, d.MemoryLimitBytes) }
 
 var destinationAttributes = []Attribute{
 	attr("Name", func(d destination) string { return d.PhysicalName }),
@@ -121,8 +131,12 @@ var destinationAttributes = []Attribute{
 	attr("ProducerCount", func(d destination) int64 { return int64(d.Producers) }),
 	attr("MessagesCachedCount", func(d destination) int64 { return d.Resident }),
 	attr("MemoryUsageByteCount", func(d destination) int64 { return d.MemoryBytes }),
-	attr("MemoryPercentUsage", func(d destination) int {
-		return operate.Percent(d.MemoryBytes, d.MemoryLimitBytes)
+	attr("MemoryPercentUsage", memoryPercent),
+	attr("MemoryUsagePortion", func(d destination) float32 {
+		if d.Policy.HasMemoryLimit {
+			return 0 // ActiveMQ's value for a limit that is no share of the broker's
+		}
+		return 1
 	}),
 	writable("MemoryLimit", func(d destination) int64 { return d.MemoryLimitBytes },
 		func(d destination, bytes int64) error {
@@ -146,6 +160,14 @@ var destinationAttributes = []Attribute{
 	attr("PrioritizedMessages", func(d destination) bool { return d.Policy.Prioritized }),
 	attr("AlwaysRetroactive", func(d destination) bool { return d.Policy.AlwaysRetroactive }),
 	attr("MaxBrowsePageSize", browseLimit),
+	attr("MaxProducersToAudit", func(d destination) int { return d.Policy.MaxProducersToAudit }),
+	attr("MaxAuditDepth", func(d destination) int { return d.Policy.MaxAuditDepth }),
+	attr("MaxPageSize", func(d destination) int {
+		return cmp.Or(d.Policy.MaxPageSize, defaultPageSize)
+	}),
+	attr("BlockedProducerWarningInterval", func(d destination) int64 {
+		return cmp.Or(d.Policy.BlockedWarningMs, defaultBlockedWarningMs)
+	}),
 	attr("Subscriptions", func(d destination) []ObjectName {
 		if d.Subscriptions == 0 {
 			return nil

@@ -60,6 +60,8 @@ func javaType[V any]() string {
 		return "int"
 	case int64:
 		return "long"
+	case float32:
+		return "float"
 	case float64:
 		return "double"
 	case string, Nullable:
