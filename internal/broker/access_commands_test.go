@@ -236,7 +236,7 @@ func TestEachCommandNeedsExactlyItsPermissions(t *testing.T) {
 var unguardedCommands = strings.Fields(`BrokerInfo ConnectionInfo ConsumerControl ConsumerCredit
 	ControlCommand CredentialCheck KeepAliveInfo MessageAck MessagePull MessageRelease Oversized
 	RemoveInfo SessionInfo ShutdownInfo ConsumerID ProducerID SessionID ConnectionID AddDestination
-	RemoveDestination`)
+	RemoveDestination MessageTooLarge`)
 
 func TestEveryCommandIsInTheTableOfPermissions(t *testing.T) {
 	source, err := os.ReadFile("connection.go")
