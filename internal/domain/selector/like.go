@@ -1,6 +1,9 @@
 package selector
 
-import "unicode/utf8"
+import (
+	"slices"
+	"unicode/utf8"
+)
 
 // likeElem is an element of a LIKE pattern: a character, or one of the two wildcards.
 type likeElem rune
@@ -36,6 +39,26 @@ func compileLike(pattern string, escape rune) []likeElem {
 		}
 	}
 	return elems
+}
+
+// maxBacktracked is the length of the longest pattern that matchLike gets.
+const maxBacktracked = 64
+
+// likeMatcher returns the function that tests a string against a pattern.
+func likeMatcher(pattern []likeElem) func(string) bool {
+	if len(pattern) <= maxBacktracked {
+		return func(s string) bool { return matchLike(pattern, s) }
+	}
+	var runs []*likeRun
+	for {
+		end := slices.Index(pattern, likeAny)
+		if end < 0 {
+			runs = append(runs, newLikeRun(pattern))
+			return func(s string) bool { return matchRuns(runs, s) }
+		}
+		runs = append(runs, newLikeRun(pattern[:end]))
+		pattern = pattern[end+1:]
+	}
 }
 
 // matchLike reports whether all of s matches the pattern. It backtracks only to the latest %, so it

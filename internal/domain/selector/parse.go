@@ -294,7 +294,7 @@ func (p *parser) like(left node, negate bool) (node, error) {
 	}
 	elems := compileLike(pattern, escape)
 	p.wild = p.wild || slices.Contains(elems, likeAny) || slices.Contains(elems, likeOne)
-	return &like{arg: left, pattern: elems, negate: negate}, nil
+	return &like{arg: left, pattern: elems, matches: likeMatcher(elems), negate: negate}, nil
 }
 
 // between expands "a BETWEEN x AND y" into two comparisons. NOT BETWEEN becomes "a < x OR a > y",

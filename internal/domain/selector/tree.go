@@ -176,6 +176,7 @@ type like struct {
 	condition
 	arg     node
 	pattern []likeElem
+	matches func(string) bool // see likeMatcher
 	negate  bool
 }
 
@@ -184,7 +185,7 @@ func (n *like) eval(m Fields) (operand, error) {
 	if err != nil || isUnknown(v) {
 		return operand{}, err
 	}
-	isLike := v.Kind == message.StringValue && matchLike(n.pattern, v.Text)
+	isLike := v.Kind == message.StringValue && n.matches(v.Text)
 	return message.Bool(isLike != n.negate), nil
 }
 
