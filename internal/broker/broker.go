@@ -148,7 +148,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.channels = channels.New(rt, b.journal, b.peers,
 		channels.Config{PeerGroups: o.PeerGroups != nil, ConnectorUsers: o.ConnectorUsers,
 			HubLinks: o.HubLinks})
-	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
+	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies.Indexed(), Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
 		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps,
 		OfflineTimeout: o.OfflineDurableTimeout, OfflineCheck: o.OfflineDurableCheck,

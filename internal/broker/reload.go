@@ -29,6 +29,7 @@ type Postponed struct {
 // until the usage has fallen below it.
 func (b *Broker) ChangePolicies(written *policy.Map) (p Postponed) {
 	old := b.dests.Policies()
+	written = written.Indexed()
 	now := written.Replacing(old)
 	var waiting keptSettings
 	for _, name := range slices.Concat(old.Probes(), now.Probes()) {

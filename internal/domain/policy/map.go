@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"hopwire/internal/domain/message"
 )
@@ -14,6 +15,9 @@ type Map struct {
 	Default *Entry // nil selects the built-in entry
 
 	atStart *Map // see Replacing
+	// byPrefix has the positions in Entries by the literalPrefix of their names. It is nil unless the
+	// map comes from Indexed.
+	byPrefix map[string][]int
 }
 
 // unconfigured is the built-in entry, for destinations that no entry matches.
@@ -39,7 +43,7 @@ func Unconfigured() *Entry { return unconfigured }
 func (m *Map) Find(d message.Destination) *Entry {
 	var best *Entry
 	var bestKey message.Destination
-	for _, e := range m.Entries {
+	for _, e := range m.candidates(d.Name) {
 		for _, key := range e.Destination.Split() {
 			if Matches(key, d) && (best == nil || moreSpecific(key, bestKey)) {
 				best, bestKey = e, key
@@ -51,6 +55,52 @@ func (m *Map) Find(d message.Destination) *Entry {
 		return best.Keeping(AfterRestart, m.atStart.Find(d))
 	}
 	return best
+}
+
+// Indexed returns a copy of the map whose Find does not try every entry. Its Entries must not
+// change.
+func (m *Map) Indexed() *Map {
+	indexed := *m
+	indexed.byPrefix = map[string][]int{}
+	for i, e := range m.Entries {
+		for _, key := range e.Destination.Split() {
+			prefix := literalPrefix(key.Name)
+			indexed.byPrefix[prefix] = append(indexed.byPrefix[prefix], i)
+		}
+	}
+	return &indexed
+}
+
+// literalPrefix returns the elements of a name before its first wildcard, or the whole name.
+func literalPrefix(name string) string {
+	end := 0
+	for element := range strings.SplitSeq(name, ".") {
+		if element == "*" || element == ">" {
+			break
+		}
+		end += len(element) + len(".")
+	}
+	return name[:max(0, end-len("."))]
+}
+
+// candidates returns at least the entries that match a name, in their order.
+func (m *Map) candidates(name string) []*Entry {
+	const fewEntries = 8 // so many are tried faster than they are looked up
+	if m.byPrefix == nil || len(m.Entries) <= fewEntries {
+		return m.Entries
+	}
+	positions := slices.Concat(m.byPrefix[""], m.byPrefix[name])
+	for i := range len(name) {
+		if name[i] == '.' {
+			positions = append(positions, m.byPrefix[name[:i]]...)
+		}
+	}
+	slices.Sort(positions)
+	found := make([]*Entry, 0, len(positions))
+	for _, i := range slices.Compact(positions) {
+		found = append(found, m.Entries[i])
+	}
+	return found
 }
 
 // All returns a new list of the entries, including the default entry.

@@ -124,7 +124,8 @@ func (e *Entry) Written() *Entry {
 // Replacing returns the map that takes the place of running. Its Find keeps the settings that
 // change only AfterRestart.
 func (m *Map) Replacing(running *Map) *Map {
-	return &Map{Entries: m.Entries, Default: m.Default, atStart: cmp.Or(running.atStart, running)}
+	next := &Map{Entries: m.Entries, Default: m.Default, atStart: cmp.Or(running.atStart, running)}
+	return next.Indexed()
 }
 
 // Probes returns names that stand for the destinations of the map's entries: their patterns, and a
