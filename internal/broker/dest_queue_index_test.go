@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -230,5 +231,34 @@ func TestABacklogThatIsScannedStaysInMemoryIfItFits(t *testing.T) {
 		if read := p.pick(unindexed, 0); (read == 0) != fits {
 			t.Errorf("with %d bytes for messages, the second scan read %d of them", resident, read)
 		}
+	}
+}
+
+func TestAnIdleIndexGivesWayToOneThatIsInUse(t *testing.T) {
+	const depth = 5000
+	p := startPicker(t, depth, func(o *Options, _ *policy.Entry) {
+		o.MemoryLimitBytes = 6 * depth * queue.IndexBytesPerEntry // a quarter fits only one index
+	}, nil)
+	p.pick("order = 0", 0)
+	p.pick("JMSCorrelationID = 'c0'", 0)
+	if read := p.pick("JMSCorrelationID = 'c2500'", 2500); read > 1 {
+		t.Errorf("a lookup has read %d messages", read)
+	}
+}
+
+func TestAnOperatorsSelectorReadsOnlyItsMatches(t *testing.T) {
+	const depth = 5000
+	p := startPicker(t, depth, nil, nil)
+	for i, n := range []int{depth, 2500, 17, 4000} {
+		before := p.h.messagesRead
+		matching := must.Get(selector.Parse(fmt.Sprintf("order = %d OR order = %d", n, n-1)))(t)
+		result := p.h.apply(admin.Request{Action: admin.Delete, Queue: p.q, Selector: matching})
+		// The first search builds the index.
+		if read := p.h.messagesRead - before; result.Done != 2 || (i > 0 && read > 2) {
+			t.Errorf("search %d has deleted %d messages, and read %d", i, result.Done, read)
+		}
+	}
+	if left := len(p.h.listed(p.q)); left != depth-8 {
+		t.Errorf("%d messages are left", left)
 	}
 }

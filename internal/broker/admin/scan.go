@@ -64,6 +64,9 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	d := r.source(a.dests)
 	s := &Scan{Request: r, a: a, d: d, view: d.Queue.Browse(), done: done,
 		screened: map[uint64]bool{}}
+	if r.Selector != nil && r.Screen == nil {
+		s.view.Select(r.Selector)
+	}
 	s.wholeQueue = r.selectsAll()
 	s.out.Total = d.Queue.Len()
 	if s.wholeQueue {
@@ -133,6 +136,10 @@ func (s *Scan) run() {
 				s.allTaken = false
 			}
 		default:
+			if _, isComplete := s.view.Skip(); !isComplete {
+				s.a.rt.Soon(s.run)
+				return
+			}
 			e, from, to := s.view.Next()
 			switch {
 			case e != nil && s.isUnscreened(e):
@@ -260,6 +267,7 @@ func (s *Scan) read(from, to uint64) {
 			if len(page) > 0 && !s.d.Gone { // only an empty page means that nothing follows
 				s.to = uint64(page[len(page)-1].Next())
 				s.page = s.d.Entries(page)
+				s.view.Index(from, s.page)
 			}
 			s.run()
 		})

@@ -153,7 +153,7 @@ func (q *Queue) beginSearch(s Selective) {
 		}
 	}
 	for _, field := range fields {
-		q.useIndex(field, slices.Contains(tested, field))
+		q.useIndex(field, slices.Contains(tested, field), fields)
 	}
 	if len(q.indexes) > maxIndexes {
 		unused := slices.Clone(q.indexes[maxIndexes:])
@@ -162,12 +162,12 @@ func (q *Queue) beginSearch(s Selective) {
 }
 
 // useIndex makes the index of a field the first one. If there is room, it creates the index, or
-// replaces one that lacks the values.
-func (q *Queue) useIndex(field string, needsValues bool) {
+// replaces one that lacks the values. The indexes of the fields inUse are never dropped for it.
+func (q *Queue) useIndex(field string, needsValues bool, inUse []string) {
 	x := q.indexOf(field)
 	if x == nil || (needsValues && x.values == nil) {
 		created := newIndex(field, q.Pending(), needsValues)
-		if q.host.ChargeIndex(created.chargedBytes()) {
+		if q.chargeOverIdle(created.chargedBytes(), inUse) {
 			q.dropIndexesIf(func(other *index) bool { return other == x })
 			x = created
 		}
@@ -176,6 +176,28 @@ func (q *Queue) useIndex(field string, needsValues bool) {
 		q.indexes = slices.DeleteFunc(q.indexes, func(other *index) bool { return other == x })
 		q.indexes = slices.Insert(q.indexes, 0, x)
 	}
+}
+
+// chargeOverIdle charges memory for an index that is in use. If there is no room, it drops the
+// indexes of other fields than inUse, the one searched longest ago first, provided that this helps.
+func (q *Queue) chargeOverIdle(bytes int64, inUse []string) bool {
+	if q.host.ChargeIndex(bytes) {
+		return true
+	}
+	idle := slices.DeleteFunc(slices.Clone(q.indexes),
+		func(x *index) bool { return slices.Contains(inUse, x.field) })
+	lacking := bytes
+	for i, x := range slices.Backward(idle) {
+		lacking -= x.chargedBytes()
+		if lacking <= 0 || q.host.ChargeIndex(lacking) {
+			// The memory of the dropped indexes passes to the new one.
+			q.host.ChargeIndex(min(0, lacking))
+			q.indexes = slices.DeleteFunc(q.indexes,
+				func(other *index) bool { return slices.Contains(idle[i:], other) })
+			return true
+		}
+	}
+	return false
 }
 
 // DropIndexes frees the memory of the queue's indexes. Its selectors then scan.
@@ -231,9 +253,15 @@ func (q *Queue) extendIndexesIf(e *Entry, isNext func(below uint64) bool) {
 		}
 		grown = grown || x.size > x.charged || x.unchargedValueBytes() > 0
 	}
-	if grown {
-		q.dropIndexesIf(func(x *index) bool { return !q.chargeGrowth(x) })
+	if !grown {
+		return
 	}
+	// The index of the latest search may take the memory of the others.
+	latest := q.indexes[0]
+	q.chargeGrowth(latest, func(bytes int64) bool {
+		return q.chargeOverIdle(bytes, []string{latest.field})
+	})
+	q.dropIndexesIf(func(x *index) bool { return !q.chargeGrowth(x, q.host.ChargeIndex) })
 }
 
 func (x *index) unchargedValueBytes() int64 {
@@ -245,9 +273,9 @@ func (x *index) unchargedValueBytes() int64 {
 
 // chargeGrowth charges the entries that an index has gained, and reports whether there is memory
 // for them.
-func (q *Queue) chargeGrowth(x *index) bool {
+func (q *Queue) chargeGrowth(x *index, charge func(bytes int64) bool) bool {
 	more, moreValues := max(0, x.size-x.charged), x.unchargedValueBytes()
-	if bytes := more*IndexBytesPerEntry + moreValues; bytes > 0 && !q.host.ChargeIndex(bytes) {
+	if bytes := more*IndexBytesPerEntry + moreValues; bytes > 0 && !charge(bytes) {
 		return false
 	}
 	x.charged += more

@@ -66,6 +66,7 @@ func purge(d destination, a arguments) error {
 
 func onOne(action operate.Action) func(destination, arguments) (bool, error) {
 	return func(d destination, a arguments) (bool, error) {
+		a["max"] = int64(1) // as in ActiveMQ; the scan then ends at the message
 		applied, err := d.apply(action, a, []string{a.text("messageId")})
 		return applied.Done > 0, ignoreNotFound(err)
 	}
