@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
+	"hopwire/internal/config/spring"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/sim/check"
@@ -120,7 +120,7 @@ func (c *simCommand) replay(out io.Writer) (verdict error) {
 		o.Trace = func(line string) { terminal.Fprintln(out, terminal.Body(line, "")) }
 	}
 	for _, file := range c.Files {
-		data, err := os.ReadFile(file)
+		data, err := spring.ReadFile(file)
 		if err != nil {
 			return command.FileError{Err: err}
 		}

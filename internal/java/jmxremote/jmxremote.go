@@ -73,7 +73,9 @@ func Parse(passwordFile, accessFile []byte) (*Users, error) {
 		if isEntry {
 			delete(all.users, words[0]) // the last line of a user counts
 		}
-		mayDiffer := isContinued || strings.Contains(line, `\`) // elsewhere the readings agree
+		// In properties, = and : separate the name from the value. Elsewhere the readings agree.
+		beginsWithSeparator := isEntry && len(words[1]) > 1 && strings.ContainsAny(words[1][:1], "=:")
+		mayDiffer := isContinued || beginsWithSeparator || strings.Contains(line, `\`)
 		if isEntry && mayDiffer && utf8.ValidString(line) {
 			_ = add(words[0], words[1:]) // the other reading reports a mistake
 		}

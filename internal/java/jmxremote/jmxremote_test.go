@@ -49,3 +49,15 @@ func TestABackslashInAPasswordIsReadAsEveryJavaReadsIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAPasswordMayBeginWithASeparatorOfProperties(t *testing.T) {
+	users, err := Parse([]byte("ann =first\nbob :second\ncat = third\n"), nil)
+	if err != nil || len(users.Problems) > 0 {
+		t.Fatal(err, users.Problems)
+	}
+	for name, password := range map[string]string{"ann": "=first", "bob": ":second", "cat": "third"} {
+		if _, ok := users.Check(name, password); !ok {
+			t.Errorf("%s cannot log in with %q", name, password)
+		}
+	}
+}
