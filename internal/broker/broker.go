@@ -42,13 +42,16 @@ type Broker struct {
 	*peering.Peering
 	*admin.Admin
 
-	rt           *core.Runtime
-	journal      *journal.Journal
-	access       *access.Control
-	conns        *conn.Table
-	peers        *peers.Directory
-	channels     *channels.Table
-	network      *roaming.Network
+	rt       *core.Runtime
+	journal  *journal.Journal
+	access   *access.Control
+	conns    *conn.Table
+	peers    *peers.Directory
+	channels *channels.Table
+	network  *roaming.Network
+	// demand knows when the brokers have each other's subscriptions. With roamingClients, it
+	// is network.
+	demand       *roaming.Network
 	sharing      *sharing.Table
 	dests        *dest.Registry
 	consumers    *consumer.Manager
@@ -104,7 +107,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.channels.Restore(o.Stored.Records)
 	b.peers.Restore(o.Stored.Records)
 	b.network.RestoreRequests(b.journal, o.Stored.Records)
-	b.network.Start(o.DiscoversPeers)
+	b.demand.Start(o.DiscoversPeers)
 	b.StartParts(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
@@ -179,9 +182,15 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	clients := b.newClientNetwork(o)
 	b.network = clients
 	devices.SetAdvisories(b.advisories)
+	b.demand = roaming.New(rt, b.channels, roaming.Demand)
+	b.demand.SetAdvisories(b.advisories)
+	if rt.Roaming {
+		b.demand = clients
+	}
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
-		Advisories: b.advisories, Channels: b.channels, Devices: devices, Clients: clients},
+		Advisories: b.advisories, Channels: b.channels, Devices: devices, Clients: clients,
+		Demand: b.demand},
 		peering.Config{MonitorSplits: o.MonitorSplits,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.createSessions(devices, clients, o)
@@ -251,7 +260,7 @@ func (b *Broker) connectParts() {
 		Transactions: b.transactions, Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing,
 		MessageGroups: hooks.MessageGroups(), Moves: b.mqtt})
 	b.Borrow = b.sharing.Borrow
-	b.consumers.SetNetwork(b.network)
+	b.consumers.SetNetwork(b.demand)
 	b.network.SetAdvisories(b.advisories)
 	b.network.HandleFetches(b.ServeFetch)
 	b.ingress.SetHooks(hooks, b.transactions)

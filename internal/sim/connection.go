@@ -283,7 +283,8 @@ func (s *session) noteClientCommand(cmd message.Command) {
 	n := s.process.node
 	switch cmd := cmd.(type) {
 	case *message.ConnectionInfo:
-		if cmd.FailoverReconnect && (n.options.RoamingClients || s.process.followsCrash) {
+		isInNetwork := n.options.RoamingClients || len(n.w.Nodes()) > 1
+		if cmd.FailoverReconnect && (isInNetwork || s.process.followsCrash) {
 			s.resendsEnd = n.w.now + n.w.Slowed(resendTime)
 		}
 	case *message.Message:

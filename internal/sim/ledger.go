@@ -34,7 +34,7 @@ type History struct {
 	// ResentElsewhere means that it did so on another broker than At.
 	ResentElsewhere bool
 	// AfterFailover means that it reached a broker soon after its client had failed over to it, and
-	// that the broker has roamingClients or has crashed. That broker cannot tell it from a resend.
+	// that the broker is in a network or has crashed. That broker cannot tell it from a resend.
 	AfterFailover bool
 	Forwarded     bool // a bridge has sent it or a copy, which may not have arrived
 	Released      bool // released from being in doubt without the peer's answer

@@ -9,6 +9,8 @@ import (
 
 // Network is the other brokers. Package roaming implements it.
 type Network interface {
+	// Joined reports whether the broker has had a neighbour since it started.
+	Joined() bool
 	// WhenKnown calls done when the other brokers know this broker's consumers. incomplete means that
 	// a broker has not answered in time.
 	WhenKnown(done func(incomplete bool))
@@ -22,12 +24,18 @@ type Network interface {
 func (m *Manager) SetNetwork(n Network) { m.network = n }
 
 // awaitsNetwork reports whether the client's subscribe is answered only when the other brokers know
-// the consumer. With roamingClients, the client may next publish on any broker, and a broker drops
-// a topic message for a subscription that it does not know. The same holds for virtual destinations
-// and temporary queues. An ordinary queue needs no wait, as it keeps its messages.
+// the consumer. The client may next publish on any broker, and a broker drops a topic message for a
+// subscription that it does not know. The same holds for virtual destinations and temporary queues.
+// An ordinary queue needs no wait, as it keeps its messages.
 func (c *Consumer) awaitsNetwork() bool {
-	if !c.m.rt.Roaming || !c.info.ResponseRequired || c.info.Browser || c.conn.IsBridge {
+	if !c.info.ResponseRequired || c.info.Browser || c.conn.IsBridge {
 		return false
+	}
+	if !c.m.rt.Roaming { // only a subscription that outlasts its consumer is promised every message
+		name := c.info.Destination
+		isLasting := c.info.SubscriptionName != "" ||
+			(name.Kind == message.Queue && c.m.dests.IsFedWithoutConsumer(name, c.info.Selector))
+		return isLasting && c.m.network.Joined()
 	}
 	return slices.ContainsFunc(c.members, func(d message.Destination) bool {
 		if d.Kind == message.Queue {

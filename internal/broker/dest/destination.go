@@ -45,6 +45,9 @@ type Destination struct {
 	// IsKnown means that the other brokers have confirmed since the start that they know this durable
 	// subscription, or this queue of a virtual topic with its cached selectors.
 	IsKnown bool
+	// IsSharedCopy marks a virtual topic's queue that collects for a consumer of another broker.
+	// IsOrphanedCopy marks one that did so until the queue was deleted on that broker.
+	IsSharedCopy, IsOrphanedCopy bool
 	// WildcardUses is like Uses, for the subscribers that it is not KeptBy.
 	WildcardUses uint32
 	// RemovedFor is the reason for the removal, once the destination is Gone.

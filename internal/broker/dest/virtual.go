@@ -242,7 +242,7 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 	switch reason := r.skipReason(c, m); reason {
 	case "":
 		return true
-	case message.SelectorNoMatch:
+	case message.SelectorNoMatch, message.NoConsumer:
 		r.Find(c.To).CountReason(reason, 1)
 	default:
 		r.Find(c.To).ReportDrops(reason, m.ID.String()+": the queue is full and its virtual topic"+
@@ -259,7 +259,8 @@ func (d *Destination) Selects(m *message.Message, trustsBridges bool) bool {
 	copies := []virtual.Target{{To: d.Name}}
 	if d.IsVirtual() {
 		copies = r.virtual.table.Resolve(m, copies, func(c virtual.Target) bool {
-			return r.skipReason(c, m) != message.SelectorNoMatch
+			why := r.skipReason(c, m)
+			return why != message.SelectorNoMatch && why != message.NoConsumer
 		})
 	}
 	return slices.ContainsFunc(copies, func(c virtual.Target) bool {
@@ -299,6 +300,9 @@ func (r *Registry) skipReason(c virtual.Target, m *message.Message) message.Reas
 		return ""
 	}
 	q := r.Find(c.To)
+	if q.IsOrphanedCopy && len(q.Consumers)+len(q.Bridges) == 0 {
+		return message.NoConsumer
+	}
 	if c.By.SelectorAware && !q.hasSubscriberFor(m) && !r.virtual.selectors.Takes(c.To.Name, m) {
 		return message.SelectorNoMatch
 	}

@@ -12,10 +12,10 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// With roamingClients, a client may repeat here what another broker has stored but not confirmed.
-// The sends that follow a failover therefore wait while the neighbours are asked. A persistent
-// message that one of them has stored is confirmed and dropped. Any other that may be a duplicate
-// is marked as redelivered.
+// A failover client may repeat here what another broker has stored but not confirmed. The sends
+// that follow a failover therefore wait while the neighbours are asked. A persistent message that
+// one of them has stored is confirmed and dropped. Any other that may be a duplicate is marked as
+// redelivered. A message id names its connection, so this needs no knowledge of who the client is.
 //
 // After a crash, the same sends are marked whatever the neighbours say (dedup_crash.go).
 //
@@ -76,13 +76,11 @@ func (in *Ingress) checkResend(s *Send) outcome {
 	if s.producer == nil || s.Peer != nil {
 		return proceed
 	}
-	if !in.rt.Roaming && len(s.sender.resends.waiting) == 0 && !s.mayFollowCrash() {
-		return proceed
-	}
 	sd := s.sender
 	r := &sd.resends
-	mayRepeat := s.Conn.Info.FailoverReconnect && sd.mayRepeat(s)
-	s.identity.isOpen = s.asksAboutID()
+	mayRepeat := s.Conn.Info.FailoverReconnect && (in.asksPeers() || s.mayFollowCrash()) &&
+		sd.mayRepeat(s)
+	s.identity.isOpen = in.rt.Roaming && s.asksAboutID()
 	if !s.isHeld() && !mayRepeat && !s.hasOpenQuestion() && len(r.waiting) == 0 {
 		return proceed
 	}
@@ -98,6 +96,8 @@ func (in *Ingress) checkResend(s *Send) outcome {
 	}
 	return waiting
 }
+
+func (in *Ingress) asksPeers() bool { return in.rt.Roaming || in.peers.AnyCounts() }
 
 // mayRepeat reports whether a send that has just arrived may be a resend, and notes that in it.
 func (sd *Sender) mayRepeat(s *Send) bool {
@@ -116,6 +116,7 @@ func (sd *Sender) mayRepeat(s *Send) bool {
 			r.streams = map[stream]*streamState{}
 		}
 		st = &streamState{tx: m.Transaction, followsCrash: s.mayFollowCrash()}
+		st.isNew = !st.followsCrash && !sd.in.peering.MayHaveSends(dest.First(s.Name))
 		r.streams[key] = st
 	}
 	if st.isNew || st.endsBefore(m, sd.in.rt.Mono()) {
@@ -166,7 +167,7 @@ func (sd *Sender) askAboutResends() {
 			settle()
 		}
 	}
-	if in.rt.Roaming {
+	if in.asksPeers() {
 		in.peering.AskAboutSends(sd.conn.Principal.User, sends, haveIDs, answered)
 	} else {
 		answered(make([]bool, len(sends)), true)

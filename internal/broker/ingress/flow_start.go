@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// With roamingClients, a broker that has just started holds back its clients' sends to topics until
-// it has its peers' subscriptions (package roaming). They wait in the list of their connection's
-// resends, so that no later send or commit of that connection overtakes them.
+// A broker that has just started holds back its clients' sends to topics until it has its peers'
+// subscriptions (package roaming). They wait in the list of their connection's resends, so that no
+// later send or commit of that connection overtakes them.
 //
 // A peer's message waits only if a rule of this broker copies it to a topic. Flow control blocks
 // it, so its link goes on and the peer can take it back.
@@ -39,7 +39,7 @@ func (in *Ingress) AwaitsPeers(to message.Destination) bool {
 }
 
 func (in *Ingress) isStarting() bool {
-	if !in.rt.Roaming || in.starting.isOver {
+	if in.starting.isOver {
 		return false
 	}
 	in.starting.isOver = in.peering.AwaitedPeer() == ""
@@ -55,7 +55,7 @@ func (s *Send) awaitsPeers() bool {
 // awaitsRoutes reports whether a send goes to a spoke's new queue, which its hub has not described
 // yet. The message's place in a group, or before an exclusive consumer, depends on that.
 func (s *Send) awaitsRoutes() bool {
-	if s.Name.Kind != message.Queue || s.purpose != Now {
+	if !s.in.rt.Roaming || s.Name.Kind != message.Queue || s.purpose != Now {
 		return false
 	}
 	d := s.Dest()

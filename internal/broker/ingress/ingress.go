@@ -96,6 +96,8 @@ type Peering interface {
 	// haveIDs means that duplicateWindow would recognise each of them by a stored id.
 	AskAboutSends(user string, sends []network.ClientSend, haveIDs bool,
 		done func(stored []bool, certain bool))
+	// MayHaveSends reports whether AskAboutSends has a broker to consider for a destination.
+	MayHaveSends(to message.Destination) bool
 	// AskAboutIDs is the same for the ids of duplicateWindow.
 	AskAboutIDs(questions []network.IDQuestion, done func(network.IDAnswers))
 }

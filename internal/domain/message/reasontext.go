@@ -215,7 +215,7 @@ var capacityReasons = []ReasonText{
 			" blocked by flow control. The counter includes failed reads."},
 	{AwaitingPeers, "the broker has just started, and does not have its peers' subscriptions yet",
 		"wait 5 s, or longer on a slow link; if a peer is gone for good, run hopwire retire PEER",
-		"With `roamingClients`, this holds back sends and due jobs for topics and virtual topics, and" +
+		"This holds back sends and due jobs for topics and virtual topics, and" +
 			" the later sends of the same connection."},
 	{NoAnswer, "a linked broker has not answered a query",
 		"repair the link, or restart that broker if it is frozen",

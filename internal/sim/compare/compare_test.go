@@ -91,16 +91,24 @@ func playFile(t *testing.T, path string) {
 	}
 }
 
+func TestVirtualTopicsNeedNoRoamingClients(t *testing.T) {
+	s := Search{NoRoaming: true, Features: []Feature{Virtual, Transactions, TTLs, Lists, Hubs, Resets,
+		Restarts, Distances}}
+	s.First, s.Seeds = seeds(t)
+	for _, f := range s.Run(t.Context()).Findings {
+		t.Errorf("%s in the seeds %v; the first, shrunk:\n%s", f.Kind, f.Seeds, f.Transcript)
+	}
+}
+
 func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
 	for kind, features := range map[string][]Feature{
-		"answer to connect":                  {ClientIDs},
-		"answer to jobs":                     {Scheduled},
-		"answer to unsubscribe":              {Durables, Unsubscribe},
-		"missing in a durable subscription":  {Durables},
-		"missing in a subscription":          {Topics},
-		"missing in a virtual topic's queue": {Virtual},
-		"repeat in a durable subscription":   {Durables},
-		"split group":                        {Groups},
+		"answer to connect":                 {ClientIDs},
+		"answer to jobs":                    {Scheduled},
+		"answer to unsubscribe":             {Durables, Unsubscribe},
+		"missing in a durable subscription": {Durables},
+		"missing in a subscription":         {Topics},
+		"repeat in a durable subscription":  {Durables},
+		"split group":                       {Groups},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

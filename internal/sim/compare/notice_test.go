@@ -116,3 +116,48 @@ func TestAHubSendsNoticesOnlyToSpokesThatHaveGotAdvisories(t *testing.T) {
 		t.Errorf("%d subscriptions cost %d notices, want %[1]d to %[3]d", spokes, notices, most)
 	}
 }
+
+func TestByDefaultOnlyANewLastingSubscriptionWaitsAndASilentPeerDelaysItOnce(t *testing.T) {
+	const delay = 50 * time.Millisecond
+	timeToSubscribe := func(c *connection, name string) time.Duration {
+		start := c.side.w.Now()
+		info := message.ConsumerInfo{SubscriptionName: name,
+			Destination: message.Destination{Kind: message.Topic, Name: "T." + name}}
+		if _, answer := c.consume(info, manner{}); answer != confirmed {
+			t.Fatalf("subscribe: %s", answer)
+		}
+		return c.side.w.Now() - start
+	}
+	for peer, waits := range map[string]bool{"": true, "level=7": false, "activemq": false} {
+		s := started(t, "broker a\nbroker b "+peer+"\nlink a=b ttl=1")
+		s.w.Delay("a", "b", delay)
+		c := connected(t, s, "A", "a")
+		if took := timeToOpen(t, c, "topic://T"); took > delay {
+			t.Errorf("beside %q, a subscription that is not durable takes %v", peer, took)
+		}
+		if took := timeToSubscribe(c, "first"); (took >= 2*delay) != waits {
+			t.Errorf("beside %q, a durable subscription takes %v; want a wait: %v", peer, took, waits)
+		}
+		if got, _ := s.script.Play("networkDurables"); waits && got != "networkDurables: a=0 b=1\n" {
+			t.Errorf("at the confirmation: %s", got)
+		}
+		s.w.Clog("b", "a")
+		if took := timeToSubscribe(c, "second"); took > channels.MaxSilence*11/10 {
+			t.Errorf("beside a silent %q, a subscription takes %v", peer, took)
+		}
+		if took := timeToSubscribe(c, "third"); took > delay {
+			t.Errorf("beside a silent %q, the next subscription takes %v", peer, took)
+		}
+	}
+}
+
+func TestWithOneHopASpokesSubscriptionCostsTheOtherSpokesNothing(t *testing.T) {
+	s := started(t, "broker hub\nbroker s1\nbroker s2\nlink s1=hub ttl=1\nlink s2=hub ttl=1")
+	s.w.Tap(func(_, to string, cmd any) {
+		c, ok := cmd.(*message.ControlCommand)
+		if ok && to == "s2" && strings.HasPrefix(c.Command, "hopwire/4") {
+			t.Errorf("s2 gets %s", c.Command)
+		}
+	})
+	timeToOpen(t, connected(t, s, "A", "s1"), "queue://Consumer.X.VirtualTopic.V")
+}

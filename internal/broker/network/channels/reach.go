@@ -92,6 +92,34 @@ func (q reachQuery) before(link *network.LinkTerms) (next reachQuery, ok bool) {
 	return q, q.MaxHops >= 0 && passesDemand
 }
 
+// Span describes the path from a broker to a consumer's broker, as far as the TTLs limit how it may
+// be extended backwards. Its fields are those of a reachQuery.
+type Span struct {
+	MaxHops  int  `json:"maxHops"`
+	Distance int  `json:"distance,omitempty"`
+	IsRouted bool `json:"routed,omitempty"`
+}
+
+// NoSpan is the Span of the consumer's own broker.
+var NoSpan = Span{MaxHops: maxReachHops}
+
+// IsValid reports whether a peer's Span can be used.
+func (s Span) IsValid() bool {
+	return min(s.MaxHops, s.Distance) >= 0 && max(s.MaxHops, s.Distance) <= maxReachHops
+}
+
+// Before returns the Span of the sender on a link. ok is false if the link's TTLs keep that
+// broker's messages from the consumer.
+func (s Span) Before(link *network.LinkTerms) (next Span, ok bool) {
+	q, ok := reachQuery{MaxHops: s.MaxHops, Distance: s.Distance, IsRouted: s.IsRouted}.before(link)
+	return Span{MaxHops: q.MaxHops, Distance: q.Distance, IsRouted: q.IsRouted}, ok
+}
+
+// Covers reports whether every link that extends other also extends s.
+func (s Span) Covers(other Span) bool {
+	return s.IsRouted == other.IsRouted && s.MaxHops >= other.MaxHops && s.Distance <= other.Distance
+}
+
 // linkReach is the part of a Link that belongs to this file.
 type linkReach struct {
 	standingQueries

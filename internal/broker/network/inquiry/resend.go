@@ -1,6 +1,7 @@
 package inquiry
 
 import (
+	"maps"
 	"slices"
 
 	"hopwire/internal/base/loop"
@@ -24,7 +25,7 @@ func (x *Exchange) AskAboutSends(user string, sends []network.ClientSend, haveID
 			question.Asked = append(question.Asked, peer)
 		}
 	}
-	links, certain := x.linksToAsk(question)
+	links, certain := x.linksAboutSends(question)
 	for _, l := range links {
 		question.Asked = append(question.Asked, l.Peer)
 	}
@@ -45,6 +46,57 @@ func (x *Exchange) AskAboutSends(user string, sends []network.ClientSend, haveID
 			}
 		})
 	}
+}
+
+// MayHaveSends reports whether a failover client may have sent a message to a destination on a
+// neighbour that AskAboutSends would consider.
+func (x *Exchange) MayHaveSends(to message.Destination) bool {
+	return x.rt.Roaming || x.isHub() || len(x.sharersOf(to)) > 0
+}
+
+// linksAboutSends is linksToAsk for a client's resends. Without roamingClients, only the neighbours
+// count that share the destinations.
+func (x *Exchange) linksAboutSends(question network.Control) (links []*channels.Link, all bool) {
+	if x.rt.Roaming {
+		return x.linksToAsk(question)
+	}
+	if x.isHub() {
+		return nil, false
+	}
+	sends := slices.CompactFunc(slices.Clone(question.Sends), func(a, b network.ClientSend) bool {
+		return a.Destination == b.Destination
+	})
+	shared := map[message.BrokerID]int{}
+	for _, s := range sends {
+		for _, peer := range x.sharersOf(s.Destination) {
+			shared[peer]++
+		}
+	}
+	for _, peer := range slices.Sorted(maps.Keys(shared)) {
+		// A peer must not learn the name of a destination that the lists keep from it.
+		sharesAll := shared[peer] == len(sends)
+		if l := x.linkTo(peer); l != nil && sharesAll && MayAsk(l, question, access.Read) {
+			links = append(links, l)
+		}
+	}
+	return links, len(links) == len(shared)
+}
+
+// isHub reports whether the broker has too many peers to ask them all.
+func (x *Exchange) isHub() bool { return x.peers.Counted() > network.MaxInquiryHops }
+
+// sharersOf returns the neighbours of network.AnyBrokerLevel that are away, or whose links carry a
+// destination or the copies that its rules make.
+func (x *Exchange) sharersOf(to message.Destination) (all []message.BrokerID) {
+	names := append(x.dests.Expand(to), to)
+	carries := func(l *channels.Link) bool { return slices.ContainsFunc(names, l.Terms.Permits) }
+	for _, p := range x.peers.Peers(network.PeerLinked, network.PeerAway) {
+		isShared := p.State == network.PeerAway || slices.ContainsFunc(x.channels.To(p.ID), carries)
+		if isShared && !p.IsOlder {
+			all = append(all, p.ID)
+		}
+	}
+	return all
 }
 
 // linksToAsk returns a link to each neighbour that can answer a question, and whether all can.

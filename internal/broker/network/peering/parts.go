@@ -99,6 +99,9 @@ func (h Hooks) AskAboutSends(user string, sends []network.ClientSend, haveIDs bo
 	h.p.inquiries.AskAboutSends(user, sends, haveIDs, done)
 }
 
+// MayHaveSends implements ingress.Peering.
+func (h Hooks) MayHaveSends(to message.Destination) bool { return h.p.inquiries.MayHaveSends(to) }
+
 // AskAboutIDs implements ingress.Peering.
 func (h Hooks) AskAboutIDs(questions []network.IDQuestion, done func(network.IDAnswers)) {
 	h.p.inquiries.AskAboutIDs(questions, done)

@@ -73,6 +73,7 @@ type Deps struct {
 	Channels   *channels.Table
 	// Devices is the network of MQTT sessions, and Clients that of the other protocols.
 	Devices, Clients *roaming.Network
+	Demand           *roaming.Network // Clients with roamingClients, and else that of the scope Demand
 }
 
 // Peering is the network state of one broker's core.
@@ -96,6 +97,7 @@ type Peering struct {
 	channels   *channels.Table
 	devices    *roaming.Network
 	clients    *roaming.Network
+	demand     *roaming.Network
 
 	beyond     message.BrokerID // the pseudo broker that this broker's summary routes lead to
 	subs       index
@@ -133,7 +135,7 @@ type destState struct {
 func New(d Deps, c Config) *Peering {
 	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
-		channels: d.Channels, devices: d.Devices, clients: d.Clients,
+		channels: d.Channels, devices: d.Devices, clients: d.Clients, demand: d.Demand,
 		beyond: network.Beyond(d.Runtime.ID),
 		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
 		otherRules: map[*creditPool]pathRules{},
@@ -178,13 +180,13 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 }
 
 // AwaitedPeer implements ingress.Peering.
-func (h Hooks) AwaitedPeer() string { return h.p.clients.AwaitedPeer() }
+func (h Hooks) AwaitedPeer() string { return h.p.demand.AwaitedPeer() }
 
 // WhenStarted implements ingress.Peering.
-func (h Hooks) WhenStarted(done func()) { h.p.clients.WhenStarted(done) }
+func (h Hooks) WhenStarted(done func()) { h.p.demand.WhenStarted(done) }
 
 // WatchDials implements bridge.Local.
-func (p *Peering) WatchDials(d network.Dials) { p.clients.WatchDials(d) }
+func (p *Peering) WatchDials(d network.Dials) { p.demand.WatchDials(d) }
 
 // PublishAdvisory implements ingress.Peering.
 func (h Hooks) PublishAdvisory(m *message.Message) { h.p.advisories.PublishMessage(m) }

@@ -21,7 +21,7 @@ const (
 	maxHops         = 64
 )
 
-// command is the JSON form of a command. Exactly one of the fields from Role to Reply is set.
+// command is the JSON form of a command. Exactly one of the fields from Role to Broadcast is set.
 type command struct {
 	Role      role            `json:"role,omitempty"`
 	Release   string          `json:"release,omitempty"` // a client id to stop sending claims for
@@ -202,6 +202,8 @@ func (w *Network) receive(l *channels.Link, body string) (valid bool) {
 
 func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	switch {
+	case w.scope == Demand:
+		return w.executeForDemand(from, x)
 	case x.Role == listed || x.Role == relay || x.Role == hub:
 		w.noteOthers(x.Others)
 		w.onRole(from, x.Role)

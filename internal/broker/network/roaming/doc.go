@@ -14,6 +14,7 @@
 //
 // A broker has a [Network] for each [Scope]: one for MQTT sessions (docs/networks/devices.md), and
 // one for the client ids and durable subscriptions of other protocols (docs/networks/roaming.md).
+// A third has no claims, and serves the brokers without roamingClients (demand.go).
 //
 // # Claims
 //
@@ -48,8 +49,8 @@
 //
 // # The start
 //
-// With roamingClients, [Network.AwaitedPeer] says whether a broker that has just started can route
-// a topic's messages yet (start.go).
+// [Network.AwaitedPeer] says whether a broker that has just started can route a topic's messages
+// yet (start.go).
 //
 // # Invariants
 //

@@ -114,6 +114,9 @@ func New(rt *core.Runtime, links *channels.Table, scope Scope) *Network {
 		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
 		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{},
 		outside: map[message.BrokerID]bool{}}
+	if scope == Demand {
+		w.sessions = noSessions{}
+	}
 	if scope != Alone {
 		links.Opened.Add(w.opened)
 		links.Closed.Add(w.closed)
@@ -151,6 +154,10 @@ func (w *Network) opened(l *channels.Link) {
 	w.flooded = append(w.flooded, n)
 	w.byLink[l] = n
 	w.byPeer[l.Peer] = append(w.byPeer[l.Peer], n)
+	if w.scope == Demand {
+		w.greet(n)
+		return
+	}
 	defer w.sessions.LinksChanged(l.Peer)
 	w.sendMissed(n)
 	if w.isHub {
@@ -179,7 +186,7 @@ func (w *Network) closed(l *channels.Link) {
 	w.flooded = without(w.flooded, n)
 	removeFrom(w.byPeer, l.Peer, n)
 	w.unlist(n)
-	if !w.isHub {
+	if !w.isHub && w.scope != Demand {
 		w.chooseRoles()
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {

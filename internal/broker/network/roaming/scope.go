@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Scope says whose state a Network carries. It is also the kind of the network's commands on a
@@ -17,6 +18,9 @@ const (
 	Devices  Scope = "mqtt"     // MQTT sessions
 	Clients  Scope = "clients"  // roamingClients: client ids and durable subscriptions
 	Durables Scope = "durables" // followDurable alone: durable subscriptions
+	// Demand has no sessions. It tells a broker without roamingClients when its peers know its
+	// subscriptions, and when it knows theirs.
+	Demand Scope = "demand"
 	// Alone is the scope of a broker whose durable subscriptions do not move.
 	Alone Scope = ""
 )
@@ -34,6 +38,10 @@ func (s Scope) reachOf(l *channels.Link) int {
 		if t.StaticBridge {
 			return 0
 		}
+	case Demand:
+		if t.StaticBridge || l.Level < network.AnyBrokerLevel {
+			return 0
+		}
 	case Alone:
 		return 0
 	}
@@ -47,7 +55,8 @@ func (s Scope) reachOf(l *channels.Link) int {
 
 // trusts reports whether a link's peer may make claims. In the scope Durables any peer may: a claim
 // there closes no connection, and moves only what the link's user could also take as a client.
-func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || s == Durables }
+// The scope Demand has no claims.
+func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || s == Durables || s == Demand }
 
 // Scope returns the scope that the network was created with.
 func (w *Network) Scope() Scope { return w.scope }

@@ -11,13 +11,14 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A topic keeps no message for a subscription that its broker does not know. With roamingClients, a
-// broker that starts therefore takes no topic's message until it has the subscriptions of:
+// A topic keeps no message for a subscription that its broker does not know. A broker that starts
+// therefore takes no topic's message until it has the subscriptions of:
 //
 //   - each peer that is linked or away in its table, unless that only sends to this broker;
 //   - each peer that one of its connectors is dialling for the first time;
 //   - the brokers whose subscriptions a neighbour cannot pass on (command.Others);
-//   - at least one peer, because a broker with an empty disk may only be dialled.
+//   - with roamingClients, at least one peer, because a broker with an empty disk may only be
+//     dialled. Without that setting, peers below network.AnyBrokerLevel do not count.
 //
 // A virtual topic's queues have arrived by then, because a peer sends them when the link opens.
 //
@@ -56,7 +57,7 @@ func (w *Network) Start(discovers bool) {
 
 // noteLink makes a starting broker wait for the subscriptions behind a new link.
 func (w *Network) noteLink(l *channels.Link) {
-	if w.scope != Clients || w.start.isOver {
+	if w.start.isOver || !w.awaitsSubscriptionsOn(l) {
 		return
 	}
 	if l.Forwards && l.Trusted && w.channels.StartLeft(channels.ForPublishers) > 0 {
@@ -105,7 +106,7 @@ func (w *Network) AwaitedPeer() string {
 		l.wait.Stop()
 		return true
 	})
-	if w.scope == Clients && w.channels.StartLeft(channels.ForPublishers) > 0 {
+	if w.awaitsSubscriptions() && w.channels.StartLeft(channels.ForPublishers) > 0 {
 		if awaited := w.findAwaited(); awaited != "" {
 			return awaited
 		}
@@ -127,12 +128,16 @@ func (w *Network) findAwaited() string {
 	for _, l := range w.channels.All() {
 		if l.Forwards {
 			heardSoFar, hasOtherLink := heard[l.Peer]
-			heard[l.Peer] = l.HasDemand() && (heardSoFar || !hasOtherLink)
+			isHeard := l.HasDemand() || !w.awaitsSubscriptionsOn(l)
+			heard[l.Peer] = isHeard && (heardSoFar || !hasOtherLink)
 		}
 	}
 	var names []string
 	for _, p := range directory.Peers(network.PeerLinked, network.PeerAway) {
 		hasDemand, forwards := heard[p.ID]
+		if w.scope == Demand && p.IsOlder {
+			continue
+		}
 		if !hasDemand && (forwards || !w.onlySends(p)) {
 			names = append(names, p.Name)
 		}
@@ -147,7 +152,8 @@ func (w *Network) findAwaited() string {
 		return "a peer of its neighbours"
 	case w.dials != nil && w.dials.FirstDial() != "":
 		return "the peer of network connector " + w.dials.FirstDial()
-	case directory.MayHaveUnknownPeers() && w.channels.StartLeft(channels.ForClients) > 0:
+	case w.scope == Clients && directory.MayHaveUnknownPeers() &&
+		w.channels.StartLeft(channels.ForClients) > 0:
 		return "any broker that dials this one"
 	}
 	return ""
@@ -178,7 +184,7 @@ func (w *Network) mayDial(peer message.BrokerID) (byAny, byDuplex bool) {
 // names no peer, because its spokes have no links to those peers. A broker names itself if its own
 // subscriptions may come over another link, which it has yet to open.
 func (w *Network) othersFor(l *channels.Link) (others []message.BrokerID) {
-	if w.scope != Clients {
+	if w.scope != Clients && w.scope != Demand {
 		return nil
 	}
 	if !l.Receives {
@@ -186,7 +192,8 @@ func (w *Network) othersFor(l *channels.Link) (others []message.BrokerID) {
 			others = append(others, w.rt.ID)
 		}
 	}
-	if w.channels.SummarizesRoutes() {
+	// Without roamingClients, the peer may be a spoke of a small hub, which never meets those peers.
+	if w.channels.SummarizesRoutes() || w.scope == Demand {
 		return others
 	}
 	states := []network.PeerState{network.PeerAway}

@@ -18,4 +18,7 @@
 // A queue's cached selectors (virtualSelectorCacheBrokerPlugin) travel with its state, even if that
 // state loses. Each broker adds them to its own. With singleSelectorPerDestination, the selectors
 // that have changed last replace the earlier ones.
+//
+// Without roamingClients, a queue exists only on the brokers whose messages may reach its
+// consumers, and a deletion destroys no other broker's messages (homes.go).
 package virtualqueues

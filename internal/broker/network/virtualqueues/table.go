@@ -101,7 +101,7 @@ type Deps struct {
 	Clients   *roaming.Network
 }
 
-// Table has the states that a broker knows. It stays empty without roamingClients.
+// Table has the states that a broker knows. Without roamingClients, homes.go does its work.
 type Table struct {
 	rt        *core.Runtime
 	journal   *journal.Journal
@@ -137,6 +137,7 @@ func New(d Deps) *Table {
 // Start is called when the destinations and the neighbours have been restored.
 func (v *Table) Start(records []store.Record) {
 	if !v.rt.Roaming {
+		v.startHomes(records)
 		return
 	}
 	v.restore(records)

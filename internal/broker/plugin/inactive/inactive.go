@@ -192,6 +192,9 @@ func (p *Plugin) canReturn(d *dest.Destination) bool {
 
 // inUse reports whether a destination has users or anything that would be lost with it.
 func (p *Plugin) inUse(d *dest.Destination) bool {
+	if d.IsSharedCopy { // it collects for a consumer of another broker
+		return true
+	}
 	if d.Gone || d.Durable != nil || d.Name.IsTemp() && !d.Temp.CreatedBySend ||
 		d.ProducerCount+d.BrowserCount > 0 || p.host.Consumers.HasPulls(d) ||
 		d.StoredCount() > 0 || d.KeepsForRecovery() ||
