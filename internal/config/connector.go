@@ -102,6 +102,13 @@ func (n *Network) FollowsDevices() bool {
 	return !n.StaticBridge && len(n.Dynamic)+len(n.Static)+len(n.Excluded) == 0
 }
 
+// MayFollowDevices reports whether at least those MQTT sessions cross the connector that need no
+// excluded destination.
+func (n *Network) MayFollowDevices() bool {
+	selectsNothing := !n.StaticBridge && len(n.Dynamic)+len(n.Static) == 0
+	return n.FollowsDevices() || (n.FollowDevices == "auto" && selectsNothing)
+}
+
 // LinkTo returns the link to an address that the Agent has discovered.
 func (n *Network) LinkTo(u URI) Link {
 	u.Options = n.Discovered

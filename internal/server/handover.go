@@ -49,7 +49,9 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 	}
 	for _, n := range c.Networks {
 		if c.RoamingClients && n.FollowsDevices() {
-			n.FollowDevices = "true" // the exclusion would turn "auto" off
+			n.FollowDevices = "true" // toward release 0.9.0, the exclusion would turn "auto" off
+		} else if !c.RoamingClients && n.FollowDevices == "auto" {
+			n.FollowDevices = "false" // this run ends too soon to forward what a moved session gets
 		}
 		for _, d := range network.HandOverExclusions() {
 			n.Excluded = append(n.Excluded, config.NetworkDestination{Destination: d})

@@ -20,6 +20,8 @@ func (n *Node) StartLastRun() {
 		o := &n.connectors[i]
 		if n.options.RoamingClients && o.FollowsDevices() {
 			o.FollowDevices = "true"
+		} else if !n.options.RoamingClients && o.FollowDevices == "auto" {
+			o.FollowDevices = "false"
 		}
 		o.Excluded = append(slices.Clone(o.Excluded), message.Destination{Kind: message.Queue, Name: ">"})
 	}

@@ -319,3 +319,10 @@ func (o *Options) AdjustTimes(m *message.Message, ms int64) {
 		m.Timestamp = max(1, m.Timestamp+ms)
 	}
 }
+
+// FollowsDevicesAuto reports whether followDevices is "auto" and the connector includes everything
+// that it does not exclude; see network.LinkTerms.FollowsAuto.
+func (o *Options) FollowsDevicesAuto() bool {
+	return o.FollowDevices == followAuto && !o.StaticBridge &&
+		len(o.DynamicallyIncluded)+len(o.StaticallyIncluded) == 0
+}

@@ -24,6 +24,7 @@ func (s *Session) openChannel() {
 		Excluded: rules.Excluded, StaticBridge: o.StaticBridge, Routed: o.Routes(),
 		ConsumerTTL: o.ConsumerTTL, MessageTTL: o.MessageTTL, FollowDevices: o.FollowsDevices(),
 		InDoubtTimeout: o.InDoubtTimeout}
+	terms.FollowsAuto = o.FollowsDevicesAuto() && s.hello.HopwireLevel >= network.AnyBrokerLevel
 	s.channel.Carrier = carrier{s}
 	s.watchInput()
 	if !s.accepted && terms.HasLists() {

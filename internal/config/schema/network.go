@@ -120,7 +120,8 @@ var connectorAttributes = []Attribute{
 		"between Hopwire brokers; by default it does unless the broker runs with --one-hop, as the "+
 		"packages do").own(),
 	attr("followDevices", Text, "auto", Supported, "lets an MQTT client's session follow it across "+
-		"the bridge; auto means if the connector has no lists").oneOf("auto", "true", "false").own(),
+		"the bridge; auto means if the connector has no include list, and excludes none of the "+
+		"session's topics").oneOf("auto", "true", "false").own(),
 	attr("adjustExpiration", Text, "later", Supported, "converts expiration times to the peer's "+
 		"clock: only if that makes them later, always, or never").oneOf("later", "always", "never").own(),
 	attr("objectName", Text, "", NoEffect, "it belongs to ActiveMQ's own MBean"),

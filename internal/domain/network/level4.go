@@ -36,6 +36,9 @@ type LinkTerms struct {
 	ConsumerTTL, MessageTTL int32
 	// FollowDevices means that an MQTT client id is the same device on both sides.
 	FollowDevices bool
+	// FollowsAuto means that followDevices is "auto" and that the connector has no list but Excluded.
+	// A session then crosses unless Excluded matches one of its filters. It needs AnyBrokerLevel.
+	FollowsAuto bool `json:",omitempty"`
 	// InDoubtTimeout is positive or NoTimeout. Only the side that forwards knows it.
 	InDoubtTimeout time.Duration `json:"-"`
 }

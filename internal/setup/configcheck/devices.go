@@ -55,7 +55,7 @@ func (r *Report) reportDevicesStay(c *config.Network) {
 // is a note and no finding, because a file does not show whether two devices share an id.
 func (r *Report) noteSharedIDs() {
 	followsUnasked := func(c *config.Network) bool {
-		return c.FollowDevices == "auto" && c.FollowsDevices()
+		return c.FollowDevices == "auto" && c.MayFollowDevices()
 	}
 	mayNotExpectIt := func(n *topology.Node) bool {
 		return !n.RoamingClients && slices.ContainsFunc(n.Networks, followsUnasked)
@@ -65,5 +65,15 @@ func (r *Report) noteSharedIDs() {
 		r.Notes = append(r.Notes, "Unlike in ActiveMQ, an MQTT client id is one device on all linked"+
 			" brokers.\nIf devices at different sites share an id and a user, they take the session from"+
 			" each other.\n"+`Set followDevices="false" on the network connectors between such sites.`)
+	}
+	keepsApart := func(n *topology.Node) bool {
+		return slices.ContainsFunc(n.Networks, func(c *config.Network) bool {
+			return c.FollowDevices == "auto" && !c.MayFollowDevices()
+		})
+	}
+	if slices.ContainsFunc(nodes, servesMQTT) && slices.ContainsFunc(nodes, keepsApart) {
+		r.Notes = append(r.Notes, "An MQTT session does not follow its device over a network connector"+
+			" that includes destinations, or is a static bridge.\n"+
+			`Set followDevices="true" on that connector if devices use the brokers at both of its ends.`)
 	}
 }

@@ -255,6 +255,20 @@ func TestEachNetworkRuleNamesItsPlaceAndNoOtherFires(t *testing.T) {
 	}
 }
 
+func TestAConnectorThatKeepsMQTTSessionsApartGetsANote(t *testing.T) {
+	for attributes, want := range map[string]bool{
+		"": false, ` staticBridge="true"`: true, ` staticBridge="true" followDevices="false"`: false,
+	} {
+		devices := a(to("b", duplex+attributes))
+		devices.inside = `<transportConnectors><transportConnector uri="tcp://127.0.0.1:61616"/>` +
+			`<transportConnector uri="mqtt://127.0.0.1:1883"/></transportConnectors>`
+		notes := strings.Join(checkNetwork(t, false, devices, b()).Notes, "")
+		if strings.Contains(notes, `Set followDevices="true"`) != want {
+			t.Errorf("with %q, the notes are %q", attributes, notes)
+		}
+	}
+}
+
 func TestEveryNetworkGetsTheNoteOnMixedNetworks(t *testing.T) {
 	devices := a(to("old", duplex+` followDevices="true"`))
 	devices.inside = `<transportConnectors><transportConnector uri="tcp://127.0.0.1:61616"/>` +

@@ -47,6 +47,10 @@ type command struct {
 	Hops int                `json:"hops,omitempty"` // the lowest reach of the links so far
 	// Reads has the readable topics of each link on the path whose user may not read all topics.
 	Reads [][]string `json:"reads,omitempty"`
+	// Excluded has the exclusions of the links on the path, and HasMetOlder says that one of those
+	// links is below network.AnyBrokerLevel (excluded.go).
+	Excluded    policy.List `json:"excluded,omitempty"`
+	HasMetOlder bool        `json:"older,omitempty"`
 
 	// IsCovered means that the sender has reached all its direct peers, so the receiver need not pass
 	// the flood on to them.
@@ -64,11 +68,14 @@ type Route struct {
 	// Flooded means that the claim was for all brokers, and not an answer to this broker.
 	Flooded bool
 	// Link is the link on which a session message arrived. Parallel links can reorder such messages.
-	Link  *channels.Link
-	reads [][]string
+	Link     *channels.Link
+	reads    [][]string
+	excluded policy.List
 }
 
-func (x *command) route() Route { return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads} }
+func (x *command) route() Route {
+	return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads, excluded: x.Excluded}
+}
 
 // Broker returns the broker at the end of the route.
 func (r Route) Broker() message.BrokerID { return r.Path[len(r.Path)-1] }
@@ -131,7 +138,8 @@ func (n *neighbour) mayCross(x *command) bool {
 	if x.Resync != 0 { // a resync request has no path or hop limit
 		return true
 	}
-	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer)
+	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer) &&
+		n.keepsExclusions(x)
 }
 
 // linkTo returns the newest link to a peer, or nil. Answers use it, so that they stay in order.
@@ -148,9 +156,9 @@ func (w *Network) Send(to Route, payload []byte) {
 	w.sendAlong(&command{Payload: payload, Hops: maxHops}, to.Path)
 }
 
-// Tell sends a session message to a neighbour, if the link's user may read the given topics.
+// Tell sends a session message to a neighbour, if the link permits the given topics.
 func (w *Network) Tell(peer message.BrokerID, payload []byte, topics ...string) {
-	if n := w.linkTo(peer); n != nil && n.Permissions.HasAll(access.Read, topics) {
+	if n := w.linkTo(peer); n != nil && n.mayHearOf(topics) {
 		n.send(&command{Payload: payload, Hops: maxHops})
 	}
 }
@@ -233,6 +241,7 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	if len(x.Path) > x.Hops || len(x.Reads) >= maxHops || slices.Contains(x.Path, w.rt.ID) {
 		return false
 	}
+	from.noteExclusions(x)
 	if from.Permissions != nil {
 		if readable := from.Permissions.ReadableTopics(); !slices.Contains(readable, ">") {
 			x.Reads = append(x.Reads, readable)

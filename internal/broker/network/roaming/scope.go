@@ -31,7 +31,7 @@ func (s Scope) reachOf(l *channels.Link) int {
 	t, reach := &l.Terms, maxHops
 	switch s {
 	case Devices:
-		if !t.FollowDevices {
+		if !t.FollowDevices && !t.FollowsAuto {
 			return 0
 		}
 	case Clients, Durables:

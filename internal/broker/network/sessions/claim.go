@@ -162,7 +162,13 @@ func (t *table) sessionFor(clientID, login string, from roaming.Route) *session 
 	if s == nil || !s.roams() || s.header.Provisional || s.claim().Login != login {
 		return nil
 	}
-	for _, sub := range s.subscriptions {
+	for _, sub := range s.Subscriptions() {
+		if sub.isExcludedFrom(from) {
+			t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.Excluded, Of: clientID,
+				Text: s.client.label() + " does not follow its client to another broker, because a network" +
+					` connector excludes one of its topics; set followDevices="true" there if it should`})
+			return nil
+		}
 		if !s.isReadable(sub, from) {
 			t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: clientID,
 				Text: s.client.label() + " does not follow its client to another broker, because the" +
@@ -173,7 +179,14 @@ func (t *table) sessionFor(clientID, login string, from roaming.Route) *session 
 	return s
 }
 
+func (s *Subscription) isExcludedFrom(r roaming.Route) bool {
+	return r.Excludes(s.topic()) || (s.Queue != "" && r.Excludes(s.queue()))
+}
+
 func (s *session) isReadable(sub *Subscription, from roaming.Route) bool {
+	if sub.isExcludedFrom(from) {
+		return false
+	}
 	topics := sub.reads()
 	if s.perms != nil {
 		topics = s.perms.Readable(sub.topic())
