@@ -185,7 +185,8 @@ func TestAnAcceptorAnswersQueriesAndSendsItsOwn(t *testing.T) {
 	mine := inDoubtEntries(2)
 	w.local.inDoubt = mine[:1]
 	w.local.known[mine[1].Key.Key] = true
-	a, l := accept(t, w, Hello{HopwireLevel: network.OldestLevel, As: message.Principal{User: "u"}}, nil)
+	a, l := accept(t, w, Hello{HopwireLevel: network.OldestLevel,
+		As: message.Principal{User: "u"}}, nil)
 	sent := l.take()
 	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil || len(ask.Keys) != 1 || a.Status().State != Resolving {
@@ -272,7 +273,8 @@ func TestADuplexLinkOfAnotherUserStays(t *testing.T) {
 		info := message.BrokerInfo{ID: "ID:shop", Name: "shop", NetworkProperties: "name=NC\n"}
 		old := &fakeLink{}
 		by := func(user string) Hello {
-			return Hello{Remote: "at " + user, HopwireLevel: network.OldestLevel, As: message.Principal{User: user}}
+			return Hello{Remote: "at " + user, HopwireLevel: network.OldestLevel,
+				As: message.Principal{User: user}}
 		}
 		a, err := w.manager.Accept(old, by("bridge"), &info)
 		if err != nil {

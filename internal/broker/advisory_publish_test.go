@@ -392,8 +392,8 @@ func TestVirtualQueueWithoutTopicNameIsHiddenFromActiveMQ(t *testing.T) {
 		})
 		g, peer := h.connect("c", "c", "", nil), &testClient{h: h}
 		g.consume("c", queueNamed(names[0]))
-		peer.Connection = h.b.Connect(peer, Remote{Address: "test", HopwireLevel: level * network.OldestLevel},
-			nil)
+		peer.Connection = h.b.Connect(peer,
+			Remote{Address: "test", HopwireLevel: level * network.OldestLevel}, nil)
 		peer.do(&message.BrokerInfo{ID: "ID:p", Name: "p", NetworkConnection: true})
 		peer.do(&message.ConnectionInfo{ID: "p", ClientID: "p"})
 		peer.do(&message.SessionInfo{ID: message.SessionID{Connection: "p", Value: 1}})

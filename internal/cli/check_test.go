@@ -179,7 +179,8 @@ func TestCheckSuggestsEachEditUntilItIsMade(t *testing.T) {
 	expect(t, exitDone, `stronger guarantees:\n 1. On hub, north, south: set roamingClients[^\n]*\n`+
 		`    Effect: [^\n]+\n    Price: [^\n]+\n 2. On north, south: .*\nserved\n\z`, args...)
 	for _, step := range []struct{ old, text, want string }{
-		{"", "", "roamingClients routing replayWhenNoConsumers dynamicOnly alwaysSyncSend duplicateWindow"},
+		{"", "",
+			"roamingClients routing replayWhenNoConsumers dynamicOnly alwaysSyncSend duplicateWindow"},
 		{"<broker ", `<broker roamingClients="true" `,
 			"routing replayWhenNoConsumers dynamicOnly alwaysSyncSend duplicateWindow"},
 		{`networkTTL="1" dynamicOnly="true" alwaysSyncSend="false"`,

@@ -68,8 +68,8 @@
 // advertised like any consumer, with its broker path: the first element is the origin, and the
 // length is the distance. Advisory properties add the selectors, the number of consumers and the
 // mark that it is a route (network.RemoteDemand). Destination lists, permissions, windows, dedup
-// records and the in-doubt protocol thus work hop by hop, as without routing. ActiveMQ never marks a
-// route, and is sent TTLs of 1.
+// records and the in-doubt protocol thus work hop by hop, as without routing. ActiveMQ never marks
+// a route, and is sent TTLs of 1.
 //
 // There is one route per destination and origin (route.go). A session merges all advisories
 // about one origin into one demand. Among the demands of all sessions, only those with the best

@@ -88,7 +88,8 @@ type Distances struct {
 	readers map[*Link]bool // their peers have asked
 	cache   map[search]map[message.BrokerID]int
 
-	sources     []*Link                  // the links on which messages arrive, or have arrived; see reach.go
+	// sources are the links on which messages arrive, or have arrived; see reach.go.
+	sources     []*Link
 	queries     map[string]*queueQueries // by the name of the queue; see reach_standing.go
 	isSweepDue  bool
 	isReviewDue bool

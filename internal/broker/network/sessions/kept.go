@@ -115,9 +115,9 @@ func (l *listing) subscription() *Subscription {
 		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, ConnectTime: l.Subscribed}
 }
 
-// keptState builds a session state from the listings of one session. A listing that was stored before
-// 0.6.0 has only the topic. The state then assumes wanted, the subscription that the client asks
-// for. The result is nil if wanted is nil too, or is for another topic.
+// keptState builds a session state from the listings of one session. A listing that was stored
+// before 0.6.0 has only the topic. The state then assumes wanted, the subscription that the client
+// asks for. The result is nil if wanted is nil too, or is for another topic.
 func (t *table) keptState(listings []*listing, wanted *Subscription) *sessionState {
 	st := t.newKeptState(listings[0])
 	for _, l := range listings {
