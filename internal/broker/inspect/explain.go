@@ -173,6 +173,8 @@ type explainer struct {
 	view     *queue.Browser      // over its paged-out entries
 	first    *queue.Entry        // the oldest of those
 	readErr  bool
+	refusals *refusals // of its current slice, or nil
+	labels   map[*queue.Cursor]string
 	withheld []txn.Withheld // still to be compared with id
 }
 

@@ -86,7 +86,12 @@ func (x *explainer) scanMemory() {
 		x.nextQueue()
 		return
 	}
-	x.next = x.d.Queue.Walk(x.next, explainSlice, func(e *queue.Entry) {
+	x.refusals = newRefusals(x.d.Queue)
+	entries := explainSlice
+	if x.id == nil {
+		entries = min(entries, x.refusals.entriesFor(decisionsPerSlice))
+	}
+	x.next = x.d.Queue.Walk(x.next, entries, func(e *queue.Entry) {
 		if x.id == nil && x.d.Durable != nil && e.Message.Destination != x.named.Name {
 			x.otherTopics.add(e)
 		} else if x.id == nil || e.Message.ID.Is(*x.id) {
@@ -94,6 +99,7 @@ func (x *explainer) scanMemory() {
 			x.explainEntry(e)
 		}
 	})
+	x.addBusyWorkers()
 	switch {
 	case x.next > 0:
 		x.Runtime.Soon(x.scanMemory)
@@ -252,18 +258,7 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 	case e.AwaitsSpace(): // under concurrentStoreAndDispatchQueues="false"
 		x.add(message.StoreFull, "messages that are not written yet", e)
 	default:
-		x.d.Queue.Explain(e, func(c *queue.Cursor, v message.Decision) {
-			if v.Outcome != message.Refuse {
-				return
-			}
-			row := x.add(v.Reason, labelOf(c.Sub), e)
-			x.describe(row, c.Sub)
-			x.describeGroupWait(row, c, e)
-			x.describeFormerOrigin(row, e.Message)
-			if v.Reason == message.SelectorNoMatch && row.Count == 1 && x.named != nil {
-				explainStringProperty(row, e.Message)
-			}
-		})
+		x.explainPending(e)
 	}
 }
 

@@ -119,8 +119,9 @@ type DestinationStatus struct {
 // Status samples this many pending entries of one queue, and of all queues together, so that it
 // takes a few milliseconds at most.
 const (
-	SamplePerQueue = 50
-	sampleOverall  = 5000
+	SamplePerQueue     = 50
+	sampleOverall      = 5000
+	decisionsPerSample = 1000 // of one queue, unless one message needs more
 )
 
 // brokerStatus returns a Status without destinations and durable subscriptions.
@@ -230,11 +231,15 @@ func (in *sample) reasonsOf(d *dest.Destination) []message.Reason {
 	}
 	counts := map[message.Reason]int{}
 	if n := min(SamplePerQueue, in.budget); n > 0 {
-		x := &explainer{judge: in.judge, d: d, rows: map[rowKey]*ExplainRow{}}
-		q.Oldest(n, func(e *queue.Entry) {
-			in.budget -= max(1, len(q.Cursors()))
+		r := newRefusals(q)
+		x := &explainer{judge: in.judge, d: d, rows: map[rowKey]*ExplainRow{}, refusals: r}
+		q.Oldest(min(n, r.entriesFor(decisionsPerSample)), func(e *queue.Entry) {
+			in.budget -= max(1, len(r.others))
 			x.explainEntry(e)
 		})
+		for i := 0; i < len(r.busy) && r.count > 0; i++ {
+			counts[r.busy[i].reason] += int(r.count)
+		}
 		for k, row := range x.rows {
 			counts[k.reason] += int(row.Count)
 		}

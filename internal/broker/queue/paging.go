@@ -293,21 +293,33 @@ func (q *Queue) HasInDoubt() bool {
 // follows, except that for a blocked cursor a permanent refusal of the entry takes precedence over
 // the block.
 func (q *Queue) Explain(e *Entry, f func(c *Cursor, v message.Decision)) {
-	now := q.env.Mono()
 	for _, c := range q.cursors {
-		v := q.gate(c, now)
-		switch {
-		case v.Outcome != message.Deliver:
-			if x := q.decide(c, e, now); x.Outcome == message.Refuse && x.Wake == message.WakeNever {
-				v = x
-			}
-		case c.claimsFull():
-			v = message.RefusedUntilReady(message.Committing)
-		default:
-			v = q.decide(c, e, now)
-		}
-		f(c, v)
+		f(c, q.ExplainTo(c, e))
 	}
+}
+
+// ExplainTo is Explain for one subscription.
+func (q *Queue) ExplainTo(c *Cursor, e *Entry) message.Decision {
+	now := q.env.Mono()
+	v := q.gate(c, now)
+	switch {
+	case v.Outcome != message.Deliver:
+		if x := q.decide(c, e, now); x.Outcome == message.Refuse && x.Wake == message.WakeNever {
+			return x
+		}
+		return v
+	case c.claimsFull():
+		return message.RefusedUntilReady(message.Committing)
+	}
+	return q.decide(c, e, now)
+}
+
+// RefusalOfAll returns the reason that ExplainTo gives for each entry that the subscriber itself
+// would take, if the subscription can take none at present.
+func (q *Queue) RefusalOfAll(c *Cursor) (_ message.Reason, refusesAll bool) {
+	v := q.gate(c, q.env.Mono())
+	dependsOnEntry := q.owner != nil && q.owner.Network // see decideExclusive
+	return v.Reason, v.Outcome == message.Refuse && !dependsOnEntry
 }
 
 // reader is a cursor or the host, as a requester of pages.
