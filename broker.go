@@ -72,13 +72,13 @@ func (b *Broker) Explain(ctx context.Context, queue, id string) (*Explanation, e
 // Purge durably deletes the waiting messages of a queue. Messages that are in flight, in a
 // transaction or in doubt stay.
 func (b *Broker) Purge(ctx context.Context, queue string) (*Purged, error) {
-	return b.impl.Purge(ctx, queue)
+	return b.impl.Purge(ctx, queue, "")
 }
 
 // Remove durably deletes a queue, or a topic given as topic://NAME, with its messages. If the
 // destination is in use, the error names the user.
 func (b *Broker) Remove(ctx context.Context, destination string) (*Removed, error) {
-	return b.impl.Remove(ctx, destination)
+	return b.impl.Remove(ctx, destination, "")
 }
 
 // RemoveDurable durably deletes a durable subscription with its messages. It fails while the

@@ -36,6 +36,13 @@ export function duration(ms: number): string {
   return `${count(Math.floor(hours / 24))} days`;
 }
 
+/** exactDuration leaves nothing out, for a time that the user has set. */
+export function exactDuration(ms: number): string {
+  const units = Object.entries({ h: 3_600_000, min: 60_000, s: 1000 });
+  const [unit, size] = units.find(([, each]) => ms % each === 0) ?? ["ms", 1];
+  return `${count(ms / size)} ${unit}`;
+}
+
 const pad = (n: number, width = 2) => String(n).padStart(width, "0");
 
 /** clock is the local time of day. */

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
-import { api, follow, press, rows, see, step, visit } from "./step.js";
+import { exactSteps } from "./exact.js";
+import { api, follow, post, press, rows, see, setting, step, visit } from "./step.js";
 
 /** @typedef {import("./step.js").Page} Page */
 
@@ -128,16 +129,7 @@ step("a search is exported and moved, without a message that arrives later", asy
   await page.getByLabel("Match case").uncheck();
   await see(page, "11 found");
 
-  const late = { destination: "haystack", text: '{"number":200}' };
-  await page.evaluate(
-    (body) =>
-      fetch("api/v1/messages/send", {
-        method: "POST",
-        body,
-        headers: { "Content-Type": "application/json" },
-      }),
-    JSON.stringify(late),
-  );
+  await post(page, "messages/send", { destination: "haystack", text: '{"number":200}' });
   const [download] = await Promise.all([page.waitForEvent("download"), follow(page, "Export")]);
   assert.equal(download.suggestedFilename(), "haystack.jsonl");
   const lines = (await text(await download.createReadStream())).trim().split("\n");
@@ -150,6 +142,68 @@ step("a search is exported and moved, without a message that arrives later", asy
   await confirm(page, "Send", "Sent 11 messages");
   await see(page, "Found 12 of 31 messages");
 });
+
+exactSteps("on a slave of a replicated group", setting.follower);
+
+step("a dialog says so if its action would change nothing, or lose a part", async (page) => {
+  const dialog = page.getByRole("dialog");
+  await visit(page, "queues");
+  await press(page, "Create queue");
+  await dialog.getByLabel("Name").fill("copies");
+  await press(dialog, "Create");
+  await see(dialog, /copies already exists/);
+  await press(dialog, "Cancel");
+
+  await visit(page, "queue", { name: "queue://copies" });
+  await press(page, "Send");
+  for (const i of [0, 1]) {
+    await press(dialog, "Add property");
+    await dialog.getByLabel("Property name").nth(i).fill("twice");
+  }
+  await press(dialog, "Send");
+  await see(dialog, "There are two properties named twice");
+  await press(dialog, "Cancel");
+
+  await press(page, "Purge");
+  await post(page, "destinations/purge", { name: "copies" });
+  await press(dialog, "Delete");
+  await see(dialog, "No message was deleted");
+});
+
+step("a send that waits can be stopped, which does not promise too much", async (page) => {
+  await page.route("**/messages/send", () => {}); // it never answers
+  await visit(page, "queue", { name: "queue://copies" });
+  await press(page, "Send");
+  await press(page.getByRole("dialog"), "Send");
+  await press(page.getByRole("dialog"), "Stop");
+  await see(page, "The message may already have been sent");
+});
+
+step(
+  "a slave's console says that the process and the log are the master's",
+  async (page) => {
+    await visit(page, "broker");
+    await see(page, /^Process of the master/);
+    const { address } = (await api(page, "overview")).status.group;
+    await visit(page, "");
+    await see(page.getByRole("listitem").filter({ hasText: address }), "this broker");
+    await visit(page, "events");
+    await see(page, "the master's log");
+  },
+  { address: setting.follower },
+);
+
+step(
+  "a tab whose login is refused stops asking",
+  async (page) => {
+    await visit(page, "queues");
+    await see(page, "copies");
+    await page.route("**/api/v1/**", (route) => route.fulfill({ status: 401, json: {} }));
+    await see(page, "The login is no longer valid");
+    await page.waitForLoadState("networkidle");
+  },
+  { failures: /401/ },
+);
 
 step("a search can be stopped, and then offers no action on its result", async (page) => {
   await page.route("**/messages/search?*", () => {}); // it never answers

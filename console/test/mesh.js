@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import { after } from "node:test";
 import { laptop, phone } from "./browser.js";
+import { exactSteps } from "./exact.js";
 import { api, browser, follow, press, rows, see, setting, step, viewer, visit } from "./step.js";
 
 /** @typedef {import("./step.js").Page} Page */
@@ -58,7 +59,7 @@ step("all dead letters are retried at once", async (page) => {
   await follow(page.getByLabel("Sections"), "Dead letters");
   await see(page, /^12 dead letters$/);
   await press(page, "Retry all");
-  await see(page.getByRole("dialog"), "Retry 12 dead letters on all brokers?", "reaches all");
+  await see(page.getByRole("dialog"), "Retry 12 dead letters on mq1, mq2, mq3, mq4, mq5, mq6?");
   await press(page.getByRole("dialog"), "Retry");
   await see(page, "Retried 12 messages.", "No dead letters were found");
   for (const queue of ["emails", "letters"]) {
@@ -144,6 +145,8 @@ step(
   { user: viewer },
 );
 
+exactSteps("on a mesh", setting.console, "mq2");
+
 step("a broker that is gone is named in lists, searches and actions", async (page) => {
   process.kill(Number(setting.lastPid), "SIGKILL");
   await visit(page, "queues");
@@ -151,7 +154,11 @@ step("a broker that is gone is named in lists, searches and actions", async (pag
   await visit(page, "queue", { name: "queue://orders", grep: "order" });
   await see(page, "Without mq6", "Found 25 of 25 messages, but the search is incomplete");
   await press(page, "Purge");
-  await see(page.getByRole("dialog"), "of orders on all brokers?", "This reaches all brokers");
+  await see(
+    page.getByRole("dialog"),
+    "of orders on mq1, mq2, mq3, mq4, mq5?",
+    /from mq6, so .* at least/,
+  );
   await press(page.getByRole("dialog"), "Delete");
   await see(page.getByRole("dialog"), "The action is incomplete", "Deleted 25", "Without mq6");
   assert.deepEqual(await page.getByRole("dialog").getByRole("button").allInnerTexts(), ["Close"]);

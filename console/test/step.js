@@ -142,3 +142,21 @@ export const rows = (page, n) => page.locator(`tbody > tr:nth-child(${n}):last-c
  * @param {string} path
  */
 export const api = async (page, path) => (await page.request.get(`${base}api/v1/${path}`)).json();
+
+/**
+ * post changes something as another tab would, so the page does not know of it.
+ * @param {Page} page
+ * @param {string} path
+ * @param {object} data
+ */
+export async function post(page, path, data) {
+  const failure = await page.evaluate(
+    async ([url, body]) => {
+      const headers = { "Content-Type": "application/json" };
+      const response = await fetch(`api/v1/${url}`, { method: "POST", body, headers });
+      return response.ok ? "" : response.text();
+    },
+    [path, JSON.stringify(data)],
+  );
+  assert.equal(failure, "");
+}

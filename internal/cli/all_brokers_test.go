@@ -213,7 +213,7 @@ func TestEveryCommandNamesABrokerInTheSameWayAndSaysWhatItLeavesOut(t *testing.T
 		{exitFailed, "purge R -b a -f",
 			`no running broker has queue://R .*; other brokers have 1 message`},
 		{exitUsage, "purge Q -f", `exists on brokers .*, or give --all-brokers`},
-		{exitUsage, "purge Q --all-brokers", `on 2 brokers \(3 messages, .*nothing was changed`},
+		{exitUsage, "purge Q --all-brokers", `on brokers a, b \(3 messages, .*nothing was changed`},
 		{exitDone, "copy Q C --all-brokers", `^all brokers: queue://Q: 3 messages copied to queue://C`},
 		{exitFailed, "move Q C --id none --all-brokers", `no waiting message of queue://Q has that id`},
 		{exitFailed, "copy Q Q --all-brokers", `\Ahopwire: queue://Q is both the source and the target`},

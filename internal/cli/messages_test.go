@@ -83,7 +83,7 @@ func TestActiveMQsCommandLinesSendReceiveAndBrowse(t *testing.T) {
 	}
 
 	expect(t, 0, `sent 5 messages to queue://TEST in`, "producer", at, "--messageCount", "5")
-	expect(t, exitFailed, `^hopwire: cannot tail queue://TEST: [^\n]* is ActiveMQ or [^\n]*\n\z`,
+	expect(t, exitFailed, `^hopwire: cannot tail queue://TEST: [^\n]* is ActiveMQ, [^\n]*\n\z`,
 		"tail", at, "TEST")
 	expect(t, 0, `consumer-1: test message: 0.*: test message: 4.*received 5 messages from queue`,
 		"consumer", at, patiently, "--messageCount", "5")

@@ -126,6 +126,7 @@ func (s slaves) askAll() {
 	s.t.Helper()
 	s.command(exitDone, `^ *queue://q +[1-9]`, "list", "queues")
 	s.command(exitDone, `NO_CONSUMER`, "explain", "q")
+	s.command(exitUsage, `\(0 of [1-9]\d* message.*no terminal`, "purge", "q", "--selector", "n = 0")
 	s.command(exitDone, `\AOn broker g: .*\bq\b`, "explain")
 	s.command(exitDone, `waiting: this member is a slave.*  master  .*\bq\b`, "status")
 	s.command(exitDone, `0 prepared transactions`, "transactions")

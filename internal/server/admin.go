@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 )
 
 // outcome is the result of an operation on the loop.
@@ -68,14 +69,14 @@ func (mg *management) Decide(ctx context.Context, xid string, commit bool) error
 	})
 }
 
-// Purge durably deletes the waiting messages of a queue.
-func (mg *management) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
-	name, err := parseSingleName(queue)
+// Purge implements operate.Changes.
+func (mg *management) Purge(ctx context.Context, queue, cutoff string) (*manage.Purged, error) {
+	r, err := parseSelection(queue, "", nil, operate.Shown{Cutoff: cutoff})
 	if err != nil {
 		return nil, err
 	}
 	p, err := changeOnLoop(ctx, mg.b, func(by string, done func(admin.Purged, error)) {
-		mg.b.core.Purge(name, by, done)
+		mg.b.core.PurgeUpTo(r.Queue, r.Cutoff, by, done)
 	})
 	if err != nil {
 		return nil, err
@@ -83,14 +84,15 @@ func (mg *management) Purge(ctx context.Context, queue string) (*manage.Purged, 
 	return manage.FromPurged(p), nil
 }
 
-// Remove durably deletes a queue, or a topic given as topic://NAME, with its messages.
-func (mg *management) Remove(ctx context.Context, destination string) (*manage.Removed, error) {
-	name, err := parseSingleName(destination)
+// Remove implements operate.Changes. A topic is given as topic://NAME.
+func (mg *management) Remove(ctx context.Context, destination, cutoff string,
+) (*manage.Removed, error) {
+	counted, err := parseSelection(destination, "", nil, operate.Shown{Cutoff: cutoff})
 	if err != nil {
 		return nil, err
 	}
 	r, err := changeOnLoop(ctx, mg.b, func(by string, done func(admin.Removed, error)) {
-		mg.b.core.Remove(name, by, done)
+		mg.b.core.RemoveUpTo(counted.Queue, counted.Cutoff, by, done)
 	})
 	if err != nil {
 		return nil, err

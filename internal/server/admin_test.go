@@ -38,8 +38,8 @@ func TestANameHasNoOptions(t *testing.T) {
 	defer cancel()
 	const name = "q?consumer.x=1"
 	_, explained := b.Explain(ctx, name, "")
-	_, purged := b.Purge(ctx, name)
-	_, removed := b.Remove(ctx, name)
+	_, purged := b.Purge(ctx, name, "")
+	_, removed := b.Remove(ctx, name, "")
 	for verb, err := range map[string]error{"explain": explained, "purge": purged, "remove": removed} {
 		if err == nil || !strings.Contains(err.Error(), "options are not part of a name") {
 			t.Errorf("%s: %v", verb, err)

@@ -25,6 +25,11 @@ func (mg *management) Browse(ctx context.Context, r operate.BrowseRequest) (*ope
 	if err != nil {
 		return nil, err
 	}
+	if !request.Queue.IsZero() {
+		if request.Cutoff, err = mg.cutoffOf(ctx, request.Queue); err != nil {
+			return nil, err
+		}
+	}
 	share, err := mg.reserveRead(ctx, operate.MaxBrowseBytes)
 	if err != nil {
 		return nil, err
@@ -52,6 +57,7 @@ func (mg *management) Browse(ctx context.Context, r operate.BrowseRequest) (*ope
 		return nil, err
 	}
 	page.Total = total
+	page.Cutoff = request.Cutoff.String()
 	inflateBytes := operate.MaxBrowseBytes
 	for i := range listed {
 		page.Items = append(page.Items, operate.FromListed(listed[i], r.BodyBytes, names, &inflateBytes))
@@ -128,6 +134,9 @@ func parseBrowse(r operate.BrowseRequest) (out admin.Request, err error) {
 		out.Durable = &network.DurableKey{ClientID: r.ClientID, Name: r.Subscription}
 	case r.RetainedOf == "" && r.Job == "":
 		out.Queue, err = parseSingleName(r.Queue)
+	}
+	if err == nil && r.Entry != "" {
+		out.Entries, err = parseEntries([]string{r.Entry})
 	}
 	if err == nil {
 		out.Selector, err = parseSelector(r.Selector)

@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"hopwire/internal/broker/admin"
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector"
@@ -191,7 +193,7 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	case r.Limit < 0:
 		return out, message.Errorf(message.IllegalState, "the limit must not be negative")
 	}
-	if out, err = parseSelection(r.Queue, r.Selector, r.IDs); err != nil {
+	if out, err = parseSelection(r.Queue, r.Selector, r.IDs, r.Shown); err != nil {
 		return out, err
 	}
 	out.Action, out.Limit = action, r.Limit
@@ -204,9 +206,10 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 }
 
 // parseSelection returns a request without an action. ids is nil for any.
-func parseSelection(queue, selector string, ids []string) (out admin.Request, err error) {
+func parseSelection(queue, selector string, ids []string, shown operate.Shown,
+) (out admin.Request, err error) {
 	switch {
-	case len(ids) > operate.MaxMessageIDs:
+	case max(len(ids), len(shown.Entries)) > operate.MaxMessageIDs:
 		return out, message.Errorf(message.IllegalState, "name at most %d message ids at a time",
 			operate.MaxMessageIDs)
 	case ids != nil:
@@ -215,10 +218,37 @@ func parseSelection(queue, selector string, ids []string) (out admin.Request, er
 			out.IDs[id] = true
 		}
 	}
+	if out.Entries, err = parseEntries(shown.Entries); err != nil {
+		return out, err
+	}
+	if out.Cutoff, err = dest.ParseCutoff(shown.Cutoff); err != nil {
+		return out, err
+	}
 	if out.Queue, err = parseSingleName(queue); err == nil {
 		out.Selector, err = parseSelector(selector)
 	}
 	return out, err
+}
+
+// parseEntries returns nil for nil.
+func parseEntries(texts []string) (entries map[uint64]bool, err error) {
+	if texts != nil {
+		entries = map[uint64]bool{}
+	}
+	for _, text := range texts {
+		sequence, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return nil, message.Errorf(message.IllegalState, "%.100q is not the entry of a message", text)
+		}
+		entries[sequence] = true
+	}
+	return entries, nil
+}
+
+// cutoffOf returns the present cutoff of a queue, or zero if there is no such queue.
+func (mg *management) cutoffOf(ctx context.Context, queue message.Destination,
+) (dest.Cutoff, error) {
+	return readLoop(ctx, mg.b, func() dest.Cutoff { return mg.b.core.Cutoff(queue) })
 }
 
 func parseSelector(text string) (*selector.Selector, error) {

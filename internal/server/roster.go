@@ -18,6 +18,11 @@ import (
 // BrokerID implements operate.Network.
 func (mg *management) BrokerID() string { return string(mg.surveyor.Self().ID) }
 
+// Identity implements operate.Queries.
+func (mg *management) Identity() operate.RosterEntry {
+	return operate.RosterEntry{ID: mg.BrokerID(), Name: mg.b.config.Name}
+}
+
 // Roster implements operate.Network. Callers may share the result, and must not modify it.
 func (mg *management) Roster(ctx context.Context, onlyLocal bool) (*operate.Roster, error) {
 	switch {

@@ -17,6 +17,14 @@ func (mg *management) Search(ctx context.Context, r operate.SearchRequest,
 	if err != nil {
 		return nil, err
 	}
+	if r.Cutoff == "" {
+		queue, _ := parseSingleName(r.Queue) // eachMessage reports an invalid name
+		cutoff, err := mg.cutoffOf(ctx, queue)
+		if err != nil {
+			return nil, err
+		}
+		r.Cutoff = cutoff.String()
+	}
 	scanned, err := mg.eachMessage(ctx, r, found.Add, func(sofar operate.Applied) {
 		if progress != nil {
 			progress(found.Progress(sofar))
@@ -25,7 +33,9 @@ func (mg *management) Search(ctx context.Context, r operate.SearchRequest,
 	if err != nil {
 		return nil, err
 	}
-	return found.Result(*scanned), nil
+	result := found.Result(*scanned)
+	result.Cutoff = r.Cutoff
+	return result, nil
 }
 
 // Export implements operate.Searches.
@@ -55,7 +65,7 @@ func (mg *management) Export(ctx context.Context, r operate.SearchRequest, w io.
 func (mg *management) eachMessage(ctx context.Context, r operate.SearchRequest,
 	visit func(admin.Listed),
 	progress func(operate.Applied)) (*operate.Applied, error) {
-	request, err := parseSelection(r.Queue, r.Selector, r.IDs)
+	request, err := parseSelection(r.Queue, r.Selector, r.IDs, r.Shown)
 	if err != nil {
 		return nil, err
 	}

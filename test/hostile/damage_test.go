@@ -50,7 +50,7 @@ func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 	})
 	line := p.awaitLog(at, "cannot be read and are skipped")
 	t.Logf("%d are left; %s", left, line)
-	if purged, err := p.control().Purge(ctx, "queue://D"); err != nil || purged.Dropped != left {
+	if purged, err := p.control().Purge(ctx, "queue://D", ""); err != nil || purged.Dropped != left {
 		t.Errorf("the purge of %d: %+v, %v", left, purged, err)
 	}
 	p.stop()

@@ -160,7 +160,7 @@ func TestManyQueuesCostEachTheSame(t *testing.T) {
 	c.timed("purge", func() {
 		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
-		if x, err := c.p.control().Purge(ctx, "Q.10"); err != nil || x.Dropped != 1 {
+		if x, err := c.p.control().Purge(ctx, "Q.10", ""); err != nil || x.Dropped != 1 {
 			t.Errorf("%+v %v", x, err)
 		}
 	})

@@ -128,7 +128,7 @@ func (p *process) churn(ctx context.Context, bytes int) {
 			p.t.Fatal(i, err)
 		}
 		if i%500 == 499 {
-			if _, err := p.control().Purge(ctx, "queue://CHURN"); err != nil {
+			if _, err := p.control().Purge(ctx, "queue://CHURN", ""); err != nil {
 				p.t.Fatal(err)
 			}
 		}

@@ -76,7 +76,7 @@ func TestASTOMPSenderWaitsOrFailsOnlyAtItsFullQueue(t *testing.T) {
 	send("free.stomp", "other")
 	expect("receipt-id:other")
 	b.awaitQueue("full.stomp", true)
-	must.Get(b.Purge(t.Context(), "full.stomp"))(t)
+	must.Get(b.Purge(t.Context(), "full.stomp", ""))(t)
 	expect("receipt-id:blocked")
 
 	send("fails.stomp", "first")
@@ -100,7 +100,7 @@ func TestAnAMQPSenderWaitsOrFailsOnlyAtItsFullQueue(t *testing.T) {
 	blocked := must.Get(full.SendWithReceipt(deadline(t), m, nil))(t)
 	must.OK(t, link("free.amqp").Send(deadline(t), m, nil))
 	b.awaitQueue("full.amqp", true)
-	must.Get(b.Purge(t.Context(), "full.amqp"))(t)
+	must.Get(b.Purge(t.Context(), "full.amqp", ""))(t)
 	state := must.Get(blocked.Wait(deadline(t)))(t)
 	if _, accepted := state.(*amqp.StateAccepted); !accepted {
 		t.Errorf("outcome of the blocked send = %v, want accepted", state)
@@ -119,7 +119,7 @@ func TestAnMQTTSenderWaitsOrFailsOnlyAtItsFullQueue(t *testing.T) {
 	c.Publish(raw.QoS1, "full/mqtt", "x")
 	c.Send(c.Message(raw.QoS1, 2, "full/mqtt", "x"), c.Message(raw.QoS1, 3, "free/mqtt", "x"))
 	b.awaitQueue("free.mqtt", false)
-	must.Get(b.Purge(t.Context(), "full.mqtt"))(t)
+	must.Get(b.Purge(t.Context(), "full.mqtt", ""))(t)
 	c.Expect(raw.Ack(raw.PubAck, 2), raw.Ack(raw.PubAck, 3)) // MQTT demands this order
 	b.awaitQueue("full.mqtt", false)
 

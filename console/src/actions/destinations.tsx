@@ -1,14 +1,15 @@
 // The actions on a whole queue or topic. A broker is a value of the view.
 
-import { post } from "../api/client";
-import { reportOf } from "../api/coverage";
+import { get, post } from "../api/client";
+import { type Coverage, reportOf } from "../api/coverage";
 import type { Destination } from "../api/lists";
 import { isTopic, physicalName, plural } from "../format";
-import { destinationHref, go, href } from "../route";
+import { destinationHref, go, href, param } from "../route";
 import { Action } from "../ui/basics";
 import { act, ask, Field } from "../ui/dialog";
 import { allBrokers, onBrokers, view } from "../view";
 import { askToApply } from "./messages";
+import { cutoffsOf, Missed, onReached, queueScope } from "./scope";
 import { askToSend, askToSendFile } from "./send";
 
 /** oneOf returns the broker for an action that needs a single one. */
@@ -20,8 +21,15 @@ export function askToCreate(kind: "queue" | "topic") {
     title: `Create a ${kind}${onBrokers(broker)}`,
     body: <Field label="Name" name="name" required />,
     confirm: "Create",
-    async run({ field }) {
+    async run({ field, signal }) {
       const name = `${kind}://${physicalName(field("name").trim())}`;
+      const exists = await get(
+        "destinations",
+        { search: field("name").trim(), limit: 1000 },
+        signal,
+        broker,
+      ).then(({ items }) => items.some((item) => item.name === name));
+      if (exists) throw new Error(`${name} already exists.`);
       await post("destinations/create", { name }, broker);
       go(destinationHref(name, broker));
       return `Created ${name}.`;
@@ -29,21 +37,31 @@ export function askToCreate(kind: "queue" | "topic") {
   });
 }
 
-function askToDelete({ name, size }: Destination, broker: string) {
+function askToDelete(destination: Destination, broker: string, coverage: Coverage) {
+  const { name, size, backlog, cutoff, parts = [] } = destination;
   const kind = isTopic(name) ? "topic" : "queue";
+  const reached = parts.map((part) => part.broker);
+  const reach = { ...queueScope(destination, broker, coverage), reached };
   ask({
-    title: `Delete ${kind} ${physicalName(name)}${onBrokers(broker)}?`,
-    body: <p>This also deletes its {plural(size, "message")}, and cannot be undone.</p>,
+    title: `Delete ${kind} ${physicalName(name)}${onReached(reach)}?`,
+    body: (
+      <>
+        <p>
+          This also deletes its {plural(Math.max(size, backlog), "message")}, and cannot be undone.
+        </p>
+        <Missed of={reach} />
+      </>
+    ),
     confirm: `Delete ${kind}`,
     danger: true,
     async run() {
       const result =
         broker === allBrokers
-          ? await post("all/destinations/delete", { name })
-          : { ...(await post("destinations/delete", { name }, broker)), complete: true };
+          ? await post("all/destinations/delete", { name, cutoffs: cutoffsOf(destination) })
+          : { ...(await post("destinations/delete", { name, cutoff }, broker)), complete: true };
       const dropped = plural(result.dropped, "message");
       const report = reportOf(result, `Deleted ${name} with ${dropped}. ${result.remark ?? ""}`);
-      go(href(kind + "s"));
+      go(href(kind + "s", { at: param("at") }));
       return report;
     },
   });
@@ -61,11 +79,12 @@ export function setPaused(name: string, paused: boolean, broker: string) {
   }
 }
 
-export function DestinationActions({ destination }: { destination: Destination }) {
-  const { name, paused, size } = destination;
+export function DestinationActions(props: { destination: Destination; coverage: Coverage }) {
+  const { destination, coverage } = props;
+  const { name, paused } = destination;
   const queue = !isTopic(name);
   const broker = view.value;
-  const purge = () => askToApply("delete", { queue: name, total: size, broker });
+  const purge = () => askToApply("delete", queueScope(destination, broker, coverage));
   return (
     <>
       {queue && (
@@ -78,7 +97,7 @@ export function DestinationActions({ destination }: { destination: Destination }
           Purge
         </Action>
       )}
-      <Action kind="danger" icon="trash" onClick={() => askToDelete(destination, broker)}>
+      <Action kind="danger" icon="trash" onClick={() => askToDelete(destination, broker, coverage)}>
         Delete {queue ? "queue" : "topic"}
       </Action>
       <Action onClick={() => askToSendFile(name, oneOf(broker))}>Send file</Action>

@@ -1,24 +1,13 @@
 // The dialogs that move, copy, retry and delete messages.
 
-import { apply, type ApplyRequest, asApiError, messagesUrl } from "../api/client";
-import { gapsOf, PartlyDone, reportOf } from "../api/coverage";
+import { apply, asApiError, messagesUrl } from "../api/client";
+import { gapsOf, isPartial, PartlyDone, reportOf } from "../api/coverage";
 import { useQuery } from "../api/query";
 import type { Applied } from "../api/schema";
 import { count, plural, shortName } from "../format";
-import { Action, Name, Notice } from "../ui/basics";
+import { Action, Name } from "../ui/basics";
 import { ask, Field, type Job } from "../ui/dialog";
-import { allBrokers, onBrokers } from "../view";
-
-/** Scope selects the messages of a queue that meet all its conditions. */
-export interface Scope extends Omit<ApplyRequest, "action" | "to" | "limit"> {
-  /** broker is allBrokers, another broker's name, or "" for the opened broker. */
-  broker: string;
-  /** count is how many a search has found, and about describes their group. */
-  count?: number;
-  about?: string;
-  /** total is the size of the queue, if all its messages are meant. */
-  total?: number;
-}
+import { Missed, onReached, type Scope } from "./scope";
 
 const verbs = {
   move: { label: "Move", done: "Moved", effect: "Each message is moved atomically." },
@@ -29,22 +18,8 @@ const verbs = {
 
 type Verb = keyof typeof verbs;
 
-function describe({ ids, selector, count: found, total }: Scope): string {
-  const n = ids?.length ?? found;
-  if (n !== undefined) return plural(n, "message");
-  if (total !== undefined && total > 1) return `all ${plural(total, "message")}`;
-  return selector ? "all matching messages" : "all messages";
-}
-
-/** conditions leaves out the fields that only the dialog needs. */
-function conditions({
-  count: _count,
-  about: _about,
-  total: _total,
-  broker: _broker,
-  ...rest
-}: Scope) {
-  return rest;
+function describe({ count: n, isWholeQueue }: Scope): string {
+  return `${isWholeQueue && n > 1 ? "all " : ""}${plural(n, "message")}`;
 }
 
 /** skipped says which selected messages have stayed in the queue. */
@@ -74,11 +49,11 @@ function TargetField() {
   );
 }
 
-/** Reach makes sure that nobody takes an action on the whole network for one on a single broker. */
-function Reach({ broker }: { broker: string }) {
-  if (broker !== allBrokers) return null;
-  return <Notice tone="warn">This reaches all brokers of the network.</Notice>;
-}
+/** noneDone is the error of an action that has changed nothing, which must not look successful. */
+const noneDone = (done: string, result: Applied) =>
+  new Error(
+    `No message was ${done.toLowerCase()}.${skipped(result) || " The messages have left the queue."}`,
+  );
 
 function applyInJob(action: Verb, scope: Scope, { field, progress, signal }: Job) {
   const report = (sofar: Applied) =>
@@ -87,26 +62,27 @@ function applyInJob(action: Verb, scope: Scope, { field, progress, signal }: Job
       `${count(sofar.examined)} of ${count(sofar.total)} examined, ${count(sofar.done)} done`,
     );
   progress(0, "Starting");
-  const request = { action, ...conditions(scope), to: field("to") || undefined };
+  const request = { action, ...scope.conditions, to: field("to") || undefined };
   return apply(request, scope.broker, report, signal);
 }
 
 export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) => void) {
   const { label, done, effect } = verbs[action];
+  const { queue, selector, grep } = scope.conditions;
   ask({
-    title: `${label} ${describe(scope)} of ${shortName(scope.queue)}${onBrokers(scope.broker)}?`,
+    title: `${label} ${describe(scope)} of ${shortName(queue)}${onReached(scope)}?`,
     confirm: label,
     danger: action === "delete",
     body: (
       <>
-        {scope.selector && (
+        {selector && (
           <p>
-            Selector: <Name mono text={scope.selector} />
+            Selector: <Name mono text={selector} />
           </p>
         )}
-        {scope.grep && (
+        {grep && (
           <p>
-            Body contains: <Name mono text={scope.grep} />
+            Body contains: <Name mono text={grep} />
           </p>
         )}
         {scope.about && (
@@ -114,47 +90,52 @@ export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) =>
             <Name text={scope.about} />
           </p>
         )}
-        <p>{effect}</p>
-        <Reach broker={scope.broker} />
+        <p>{effect} Messages that arrive later stay in the queue.</p>
+        <Missed of={scope} />
         {(action === "move" || action === "copy") && <TargetField />}
       </>
     ),
     async run(job) {
       const result = await applyInJob(action, scope, job);
       if (result.done > 0) after?.(action);
+      else if (!isPartial(result)) throw noneDone(done, result);
       return reportOf(result, `${done} ${plural(result.done, "message")}.${skipped(result)}`);
     },
   });
 }
 
 /** askToRetryAll retries the messages of several dead letter queues, one queue after another. */
-export function askToRetryAll(queues: string[], total: number, broker: string) {
+export function askToRetryAll(scopes: Scope[], broker: string) {
+  const total = scopes.reduce((sum, scope) => sum + scope.count, 0);
+  const reached = [...new Set(scopes.flatMap((scope) => scope.reached ?? []))].toSorted();
+  const reach = { broker, reached, missed: scopes[0]?.missed };
   ask({
-    title: `Retry ${plural(total, "dead letter")}${onBrokers(broker)}?`,
+    title: `Retry ${plural(total, "dead letter")}${onReached(reach)}?`,
     confirm: "Retry",
     body: (
       <>
         <p>{verbs.retry.effect}</p>
-        <Reach broker={broker} />
+        <Missed of={reach} />
       </>
     ),
     async run(job) {
       const results: Applied[] = [];
       const gaps = new Set<string>();
-      for (const queue of queues) {
+      for (const scope of scopes) {
         try {
-          const result = await applyInJob("retry", { queue, broker }, job);
+          const result = await applyInJob("retry", scope, job);
           results.push(result);
           for (const gap of gapsOf(result)) gaps.add(gap);
         } catch (cause) {
           if (job.signal.aborted || results.length === 0) throw cause;
-          gaps.add(`Stopped at ${shortName(queue)}: ${asApiError(cause).message}`);
+          gaps.add(`Stopped at ${shortName(scope.conditions.queue)}: ${asApiError(cause).message}`);
           break;
         }
       }
       const sum = results.reduce(addApplied);
       const report = `Retried ${plural(sum.done, "message")}.${skipped(sum)}`;
       if (gaps.size > 0) throw new PartlyDone(report, [...gaps]);
+      if (sum.done === 0) throw noneDone(verbs.retry.done, sum);
       return report;
     },
   });
@@ -188,12 +169,15 @@ export function MessageActions(props: { scope: Scope; retry: boolean; after?: (v
 
 /** ExportLink downloads the messages in scope, for hopwire producer --from. */
 export function ExportLink({ scope }: { scope: Scope }) {
-  const { ids = [], maxSequences = [], ...params } = conditions(scope);
+  const { ids = [], entries = [], maxSequences = [], cutoffs = [], ...params } = scope.conditions;
   const url = new URL(messagesUrl("messages/export", params, scope.broker));
-  for (const each of maxSequences) url.searchParams.append("maxSequences", each);
-  for (const id of ids) url.searchParams.append("id", id);
+  for (const [name, values] of Object.entries({ id: ids, entry: entries, maxSequences, cutoffs })) {
+    for (const value of values) url.searchParams.append(name, value);
+  }
+  // The name of the file is all that can say so before the file is opened.
+  const ending = scope.missed?.length ? ".incomplete.jsonl" : ".jsonl";
   return (
-    <a class="button" href={url.href} download={`${shortName(scope.queue)}.jsonl`}>
+    <a class="button" href={url.href} download={shortName(params.queue) + ending}>
       Export
     </a>
   );

@@ -89,6 +89,9 @@ function requestOf(destination: string, job: Job): SendRequest {
   if (number("delay")) {
     properties.push({ name: "AMQ_SCHEDULED_DELAY", type: "long", value: job.field("delay") });
   }
+  const names = properties.map(({ name }) => name);
+  const repeated = names.find((name, i) => names.indexOf(name) < i);
+  if (repeated) throw new Error(`There are two properties named ${repeated}. Remove one.`);
   return {
     destination,
     text: job.field("text"),
@@ -109,9 +112,10 @@ export function askToSend(destination: string, broker: string) {
   ask({
     title: `Send a message to ${shortName(destination)}${onBrokers(broker)}`,
     body: form,
+    stopped: "Stopped waiting. The message may already have been sent.",
     confirm: "Send",
     async run(job) {
-      const { id } = await post("messages/send", requestOf(destination, job), broker);
+      const { id } = await post("messages/send", requestOf(destination, job), broker, job.signal);
       return `Sent ${id}`;
     },
   });

@@ -134,9 +134,9 @@ export function messagesUrl(
   return broker === allBrokers ? apiUrl(`all/${path}`, params) : apiUrl(path, params, broker);
 }
 
-/** ApplyRequest has maxSequence for one broker, or maxSequences for all. */
+/** ApplyRequest has maxSequence and cutoff for one broker, or their plurals for all. */
 export type ApplyRequest = T.MessageRequest &
-  Pick<T.Changes["all/messages/apply"]["request"], "maxSequences">;
+  Pick<T.Changes["all/messages/apply"]["request"], "maxSequences" | "cutoffs">;
 
 /** apply deletes, moves, copies or retries messages. Aborting the signal stops it. */
 export async function apply(
@@ -155,6 +155,8 @@ export interface Found extends Omit<T.SearchResult, "items" | "maxSequence">, Co
   items: (T.Match & { broker?: string })[];
   maxSequence?: number;
   maxSequences?: string[];
+  cutoffs?: string[];
+  brokers?: { broker: string; total: number; matched: number }[];
 }
 
 /** search reads a whole queue. Aborting the signal stops it. */

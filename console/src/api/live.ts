@@ -23,6 +23,14 @@ export const reasons = signal(new Map<string, Reason>());
 /** outage says why the data are not current. It is "" while they are. */
 export const outage = signal("");
 
+/** ownMember is the address of the opened broker in its replicated group, or "". */
+export const ownMember = signal("");
+/** showsMaster means that the opened broker is a slave, and that the pages show its master. */
+export const showsMaster = computed(() => {
+  const shown = overview.value?.status.group?.address;
+  return !!shown && !!ownMember.value && shown !== ownMember.value;
+});
+
 export const mayChange = computed(() => session.value?.readOnly === false);
 export const brokerName = computed(() => overview.value?.status.broker ?? "");
 /** hasBridges includes the bridges that are down, and those that peers have made. */
@@ -77,12 +85,21 @@ function connect(stream: boolean): () => void {
     try {
       if (!session.peek() || outage.peek()) await introduce(limit);
       // A slave of a replicated store answers with its own overview only if it cannot ask its master.
-      receive(await get("overview", { master: true }, limit));
+      const next = await get("overview", { master: true }, limit);
+      if (next.status.group && !ownMember.peek()) {
+        ownMember.value = (await get("overview", {}, limit)).status.group?.address ?? "";
+      }
+      receive(next);
     } catch (cause) {
       if (stopped.signal.aborted) return;
       const error = asApiError(cause);
       // The broker sends a browser without a session to the identity provider.
       if (error.status === 401 && session.peek()?.singleSignOn) return location.reload();
+      // Each further attempt would be a failed login in the broker's log.
+      if (error.status === 401) {
+        outage.value = "The login is no longer valid. Reload the page to log in again.";
+        return;
+      }
       outage.value = error.message;
       return reopenAfter(retryMs);
     }

@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 import { createContext } from "preact";
-import { useContext, useEffect, useState } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import {
   type Answer,
   type ApiError,
@@ -62,23 +62,27 @@ export function useQuery<P extends Query>(
   const query = JSON.stringify(params);
   const active = visible.value && params !== null;
   const round = generation.value;
+  // A caller may pass a new function in each rendering, which must not repeat the request.
+  const pauseAfter = useRef(everyMs);
+  pauseAfter.current = everyMs;
+  const fixedMs = typeof everyMs === "number" ? everyMs : undefined;
 
   useEffect(() => {
     if (!active) return undefined;
     const stopped = new AbortController();
     let timer: number | undefined;
     async function poll() {
-      let pauseMs = typeof everyMs === "number" ? everyMs : 2000;
+      let pauseMs = fixedMs ?? 2000;
       try {
         const data = await get(path, JSON.parse(query), stopped.signal, broker);
         setResult({ data });
-        if (typeof everyMs !== "number") pauseMs = everyMs(data);
+        if (typeof pauseAfter.current !== "number") pauseMs = pauseAfter.current(data);
       } catch (cause) {
         if (stopped.signal.aborted) return;
         const error = asApiError(cause);
         // During an outage the last data are more useful than none.
         setResult((old) => (error.status === 0 ? { ...old, error } : { error }));
-        if (error.status === 400 || error.status === 422) return;
+        if ([400, 401, 422].includes(error.status)) return;
       }
       if (pauseMs && !stopped.signal.aborted) timer = window.setTimeout(poll, pauseMs);
     }
@@ -87,7 +91,7 @@ export function useQuery<P extends Query>(
       stopped.abort();
       clearTimeout(timer);
     };
-  }, [path, query, broker, everyMs, active, round]);
+  }, [path, query, broker, fixedMs, active, round]);
 
   return result;
 }

@@ -34,7 +34,7 @@ export interface Queries {
     response: AllMessagePage;
   };
   "all/messages/search": {
-    request: { Accept?: string; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; local?: boolean; maxSequence?: number; maxSequences?: string[]; queue: string; selector?: string; };
+    request: { Accept?: string; cutoff?: string; cutoffs?: string[]; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; local?: boolean; maxSequence?: number; maxSequences?: string[]; queue: string; selector?: string; };
     response: AllSearchResult;
   };
   "all/producers": {
@@ -98,7 +98,7 @@ export interface Queries {
     response: Location;
   };
   "messages": {
-    request: { bodyBytes?: number; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
+    request: { bodyBytes?: number; entry?: string; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
     response: MessagePage;
   };
   "messages/durable": {
@@ -114,7 +114,7 @@ export interface Queries {
     response: MessagePage;
   };
   "messages/search": {
-    request: { Accept?: string; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; maxSequence?: number; queue: string; selector?: string; };
+    request: { Accept?: string; cutoff?: string; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; maxSequence?: number; queue: string; selector?: string; };
     response: SearchResult;
   };
   "network": {
@@ -138,7 +138,7 @@ export interface Queries {
     response: Reason[];
   };
   "roster": {
-    request: { local?: boolean; };
+    request: { brief?: boolean; local?: boolean; };
     response: Roster;
   };
   "session": {
@@ -161,7 +161,7 @@ export interface Changes {
     response: AllChanged;
   };
   "all/destinations/delete": {
-    request: Named;
+    request: AllCounted;
     response: AllRemoved;
   };
   "all/destinations/pause": {
@@ -169,7 +169,7 @@ export interface Changes {
     response: AllChanged;
   };
   "all/destinations/purge": {
-    request: Named;
+    request: AllCounted;
     response: AllPurged;
   };
   "all/destinations/resume": {
@@ -201,7 +201,7 @@ export interface Changes {
     response: Done;
   };
   "destinations/delete": {
-    request: Named;
+    request: NamedWithCutoff;
     response: Removed;
   };
   "destinations/describe": {
@@ -213,7 +213,7 @@ export interface Changes {
     response: Done;
   };
   "destinations/purge": {
-    request: Named;
+    request: NamedWithCutoff;
     response: Purged;
   };
   "destinations/resume": {
@@ -359,12 +359,18 @@ export interface AllConsumer {
   watcher?: boolean;
 }
 
+export interface AllCounted {
+  cutoffs?: string[];
+  name: string;
+}
+
 export interface AllDestination {
   attention?: string;
   backlog: number;
   blockedMs: number;
   blockedSends: number;
   consumers: number;
+  cutoff?: string;
   dequeued: number;
   dispatched: number;
   duplicates: number;
@@ -420,6 +426,7 @@ export interface AllDestinationPart {
   backlog: number;
   broker: string;
   consumers: number;
+  cutoff?: string;
   inFlight: number;
   paused: boolean;
   producers: number;
@@ -485,6 +492,7 @@ export interface AllMatch {
   before: string;
   bodyType: string;
   broker: string;
+  entry?: string;
   id: string;
   length: number;
   priority: number;
@@ -498,6 +506,7 @@ export interface AllMessage {
   broker: string;
   correlationId?: string;
   destination: string;
+  entry?: string;
   expirationMs: number;
   groupId?: string;
   groupSequence?: number;
@@ -519,6 +528,7 @@ export interface AllMessagePage {
   brokers: AllShare[];
   complete: boolean;
   crossed?: number;
+  cutoffs?: string[];
   items: AllMessage[];
   linked?: string[];
   more: boolean;
@@ -528,6 +538,9 @@ export interface AllMessagePage {
 
 export interface AllMessageRequest {
   action: string;
+  cutoff?: string;
+  cutoffs?: string[];
+  entries?: string[];
   force?: boolean;
   grep?: string;
   group?: string;
@@ -548,6 +561,7 @@ export interface AllNames {
 export interface AllOneDestination {
   complete: boolean;
   crossed?: number;
+  cutoffs?: string[];
   destination?: AllDestination;
   linked?: string[];
   unanswered: Unanswered[];
@@ -665,6 +679,7 @@ export interface AllSearchResult {
   brokers: AllSearchShare[];
   complete: boolean;
   crossed?: number;
+  cutoffs?: string[];
   examined: number;
   groups: DeadLetterGroup[];
   items: AllMatch[];
@@ -938,6 +953,7 @@ export interface DestinationDetail {
   blockedMs: number;
   blockedSends: number;
   consumers: number;
+  cutoff?: string;
   dequeued: number;
   dispatched: number;
   duplicates: number;
@@ -1327,6 +1343,7 @@ export interface Match {
   arrivedMs: number;
   before: string;
   bodyType: string;
+  entry?: string;
   id: string;
   length: number;
   priority: number;
@@ -1404,6 +1421,7 @@ export interface Message {
   body: Body;
   correlationId?: string;
   destination: string;
+  entry?: string;
   expirationMs: number;
   groupId?: string;
   groupSequence?: number;
@@ -1422,6 +1440,7 @@ export interface Message {
 }
 
 export interface MessagePage {
+  cutoff?: string;
   items: Message[];
   more: boolean;
   total: number;
@@ -1429,6 +1448,8 @@ export interface MessagePage {
 
 export interface MessageRequest {
   action: string;
+  cutoff?: string;
+  entries?: string[];
   force?: boolean;
   grep?: string;
   group?: string;
@@ -1442,6 +1463,11 @@ export interface MessageRequest {
 }
 
 export interface Named {
+  name: string;
+}
+
+export interface NamedWithCutoff {
+  cutoff?: string;
   name: string;
 }
 
@@ -1656,6 +1682,7 @@ export interface Sampling {
 }
 
 export interface SearchResult {
+  cutoff?: string;
   examined: number;
   groups: DeadLetterGroup[];
   items: Match[];

@@ -1,6 +1,6 @@
 // The page about this broker: its overview, its process, its connectors and its certificates.
 
-import { hasBridges, overview } from "../api/live";
+import { hasBridges, overview, showsMaster } from "../api/live";
 import type { Certificate, Status } from "../api/schema";
 import { bytes, dateTime, duration } from "../format";
 import { Badge, Card, Facts, Name, PageHeader } from "../ui/basics";
@@ -27,7 +27,7 @@ function Lists({ status: s }: { status: Status }) {
   return (
     <>
       <div class="columns">
-        <Card title="Process">
+        <Card title={showsMaster.value ? `Process of the master ${s.group?.address}` : "Process"}>
           <Facts
             of={{
               Version: `Hopwire ${s.version}, with the defaults of ActiveMQ ${s.compat}`,

@@ -1,7 +1,8 @@
 // Browsing and searching the messages of a queue.
 
 import { useEffect, useState } from "preact/hooks";
-import { ExportLink, MessageActions, type Scope } from "../actions/messages";
+import { ExportLink, MessageActions } from "../actions/messages";
+import { type Counted, countedScope, rowsScope, type Scope, searchScope } from "../actions/scope";
 import type { QueryParams } from "../api/client";
 import type { Coverage } from "../api/coverage";
 import { everyFanOut, type Placed } from "../api/lists";
@@ -14,7 +15,7 @@ import { href, param, setParams } from "../route";
 import { Badge, Button, Empty, Loaded, Name } from "../ui/basics";
 import { type Column, pageOf, Pager, paging, SearchField, Table } from "../ui/table";
 import { Incomplete, withBroker } from "../ui/view";
-import { remote, showsAll, view } from "../view";
+import { showsAll, view } from "../view";
 import { DeadLetterGroups, SearchProgress, SearchSummary } from "./search";
 
 const previewBytes = 160;
@@ -24,10 +25,10 @@ const listedMatches = 500;
 type Row = Placed<Match>;
 
 /** asMatch gives a browsed message the form of one that a search has found. */
-function asMatch({ id, state, arrivedMs, priority, body, broker }: Placed<Message>): Row {
+function asMatch({ id, entry, state, arrivedMs, priority, body, broker }: Placed<Message>): Row {
   const excerpt = { before: "", text: "", after: body.text ?? "" };
   const content = { bodyType: body.type, length: body.length, ...excerpt };
-  return { id, state, arrivedMs, priority, broker, ...content };
+  return { id, entry, state, arrivedMs, priority, broker, ...content };
 }
 
 const oneLine = (text: string) => printable(text.replace(/\s+/g, " "));
@@ -46,6 +47,8 @@ function Preview({ of: { bodyType, before, text, after } }: { of: Match }) {
 }
 
 function columnsOf(queue: string, at: string): Column<Row>[] {
+  const pageOfRow = ({ id, entry, broker = at }: Row) =>
+    href("message", { queue, id, entry, at: broker, from: param("at") });
   return [
     {
       label: "Message",
@@ -55,7 +58,7 @@ function columnsOf(queue: string, at: string): Column<Row>[] {
           <Preview of={row} />
           <small class="one-line">
             {row.state !== "pending" && <Badge>{words(row.state)}</Badge>}{" "}
-            <a href={href("message", { queue, id: row.id, at: row.broker ?? at })}>
+            <a href={pageOfRow(row)}>
               <Name mono text={row.id} />
             </a>
           </small>
@@ -68,7 +71,17 @@ function columnsOf(queue: string, at: string): Column<Row>[] {
   ];
 }
 
-function checkColumn(all: string[], ids: string[], set: (ids: string[]) => void): Column<Row> {
+const keyOf = (row: Row) => `${row.broker} ${row.entry} ${row.id} ${row.arrivedMs}`;
+
+/** checkColumn keeps the ticks of the other pages. */
+function checkColumn(page: Row[], ticked: Row[], set: (ticked: Row[]) => void): Column<Row> {
+  const keys = new Set(ticked.map(keyOf));
+  const isTicked = (row: Row) => keys.has(keyOf(row));
+  const tick = (rows: Row[], on: boolean) => {
+    const changed = new Set(rows.map(keyOf));
+    const others = ticked.filter((row) => !changed.has(keyOf(row)));
+    set(on ? [...others, ...rows] : others);
+  };
   return {
     label: "Select",
     kind: "check",
@@ -76,25 +89,32 @@ function checkColumn(all: string[], ids: string[], set: (ids: string[]) => void)
       <input
         type="checkbox"
         aria-label="Select all on this page"
-        checked={ids.length > 0 && ids.length === all.length}
-        onChange={(event) => set(event.currentTarget.checked ? all : [])}
+        checked={page.every(isTicked)}
+        onChange={(event) => tick(page, event.currentTarget.checked)}
       />
     ),
-    cell: ({ id }) => (
+    cell: (row) => (
       <input
         type="checkbox"
-        aria-label={`Select ${id}`}
-        checked={ids.includes(id)}
-        onChange={() => set(ids.includes(id) ? ids.filter((other) => other !== id) : [...ids, id])}
+        aria-label={`Select ${row.id}`}
+        checked={isTicked(row)}
+        onChange={() => tick([row], !isTicked(row))}
       />
     ),
   };
 }
 
-function Conditions() {
+type Typed = Partial<Record<"grep" | "selector", string>>;
+
+function Conditions({ onType }: { onType: (typed: Typed) => void }) {
   return (
     <>
-      <SearchField label="Text in the body" name="grep" onEnter />
+      <SearchField
+        label="Text in the body"
+        name="grep"
+        onEnter
+        onType={(grep) => onType({ grep })}
+      />
       {param("grep") && (
         <label class="checkbox">
           <input
@@ -105,7 +125,13 @@ function Conditions() {
           Match case
         </label>
       )}
-      <SearchField label="Selector" name="selector" placeholder="Selector: region = 'EU'" onEnter />
+      <SearchField
+        label="Selector"
+        name="selector"
+        placeholder="Selector: region = 'EU'"
+        onEnter
+        onType={(selector) => onType({ selector })}
+      />
       {param("group") && (
         <Button icon="close" onClick={() => setParams({ group: "", offset: 0 })}>
           One group
@@ -116,22 +142,10 @@ function Conditions() {
   );
 }
 
-function scopeLabel({ ids, count: found, selector }: Scope): string {
-  if (ids) return `${count(ids.length)} selected`;
-  if (found !== undefined) return `${count(found)} found`;
-  return selector ? "All matching" : "All";
-}
-
 const isDeadLetter = ({ originalDestination, properties }: Message) =>
   !!originalDestination && properties.some(({ name }) => name === "dlqDeliveryFailureCause");
 
-/** holderOf returns the broker that has all the ticked messages, so that no other is asked. */
-function holderOf(rows: Row[], ids: string[]): string | undefined {
-  const [first, ...others] = rows.filter(({ id }) => ids.includes(id)).map(({ broker }) => broker);
-  return first && others.every((broker) => broker === first) ? remote(first) : undefined;
-}
-
-type MessageList = { total: number; more: boolean; items: Placed<Message>[] } & Coverage;
+type MessageList = { total: number; more: boolean; items: Placed<Message>[] } & Counted;
 
 function usePage(params: QueryParams<"messages">, live: boolean): Result<MessageList> {
   const all = showsAll.value;
@@ -159,53 +173,62 @@ export function Browser({ queue, coverage }: { queue: string; coverage: Coverage
   };
   const searching = !!(grep ?? group);
   const { offset, limit } = paging();
-  const [ids, setIds] = useState<string[]>([]);
-  useEffect(() => setIds([]), [selector, grep, group, filter.ignoreCase, offset]);
+  const broker = view.value;
+  const [ticked, setTicked] = useState<Row[]>([]);
+  useEffect(() => setTicked([]), [queue, broker, selector, grep, group, filter.ignoreCase]);
+  const [typed, setTyped] = useState<Typed>({});
+  useEffect(() => setTyped((old) => ({ ...old, selector: undefined })), [selector]);
+  useEffect(() => setTyped((old) => ({ ...old, grep: undefined })), [grep]);
+  const isUnapplied = Object.entries(typed).some(
+    ([name, text]) => text !== undefined && text !== param(name),
+  );
 
   // A selector or a later page may read the whole queue, and rows must not move during a selection.
-  const live = !selector && !offset && !searching && ids.length === 0;
+  const live = !selector && !offset && !searching && ticked.length === 0;
   // During a search, the first messages still show whether the queue has dead letters.
   const params = searching ? { queue, limit } : { queue, selector, offset, limit };
   const page = usePage({ ...params, bodyBytes: previewBytes }, live);
   const browsed = page.data?.items ?? [];
-  const broker = view.value;
-  const search = useSearch(searching ? { ...filter, limit: listedMatches } : null, broker);
+  // The pages of a selector are browsed, and a search counts its matches.
+  const filters = searching || !!selector;
+  const listed = searching ? listedMatches : 1;
+  const search = useSearch(filters ? { ...filter, limit: listed } : null, broker);
   const matches = search.data?.items ?? [];
   const found = search.state === "done" ? search.data : undefined;
   const rows = searching ? pageOf(matches).items : browsed.map(asMatch);
 
-  // The actions on a search wait for its end, and spare the messages that have arrived since.
-  let scope: Scope | undefined = searching ? undefined : { ...filter, broker };
-  if (found) {
-    const { maxSequence, maxSequences, matched } = found;
-    scope = { ...filter, broker, maxSequence, maxSequences, count: matched };
+  // The actions wait until their messages are counted.
+  let scope: Scope | undefined;
+  let label = "";
+  if (ticked.length > 0) {
+    scope = rowsScope(queue, broker, ticked);
+    label = `${count(ticked.length)} selected`;
+  } else if (found) {
+    scope = searchScope(filter, broker, found);
+    label = `${count(found.matched)} found`;
+  } else if (!filters && page.data) {
+    scope = { ...countedScope({ queue }, broker, page.data.total, page.data), isWholeQueue: true };
+    label = `All ${count(page.data.total)}`;
   }
-  if (ids.length > 0) scope = { ...filter, broker: holderOf(rows, ids) ?? broker, ids };
   const dead = isDeadLetterQueue(queue) || browsed.some(isDeadLetter);
   const retry = dead || browsed.some((item) => item.originalDestination);
 
   const columns = withBroker<Match>(columnsOf(queue, broker));
-  const all = rows.map(({ id }) => id);
-  if (mayChange.value) columns.unshift(checkColumn(all, ids, setIds));
-  const table = (
-    <Table
-      rows={rows}
-      columns={columns}
-      rowKey={(row) => `${row.broker} ${row.id} ${row.arrivedMs}`}
-    />
-  );
+  if (mayChange.value) columns.unshift(checkColumn(rows, ticked, setTicked));
+  const table = <Table rows={rows} columns={columns} rowKey={keyOf} />;
   const noMatch = <Empty icon="queue" title="No matching messages" />;
 
   return (
     <>
       {dead && !!page.data?.total && <DeadLetterGroups queue={queue} total={page.data.total} />}
       <div class="toolbar">
-        <Conditions />
-        {scope && rows.length > 0 && (
+        <Conditions onType={(change) => setTyped((old) => ({ ...old, ...change }))} />
+        {isUnapplied && <span class="muted">Press Enter to apply</span>}
+        {!isUnapplied && scope && rows.length > 0 && (
           <div class="actions" role="group" aria-label="Actions on messages">
-            <span class="muted">{scopeLabel(scope)}</span>
+            <span class="muted">{label}</span>
             <ExportLink scope={scope} />
-            <MessageActions scope={scope} retry={retry} after={() => setIds([])} />
+            <MessageActions scope={scope} retry={retry} after={() => setTicked([])} />
           </div>
         )}
       </div>
@@ -225,6 +248,7 @@ export function Browser({ queue, coverage }: { queue: string; coverage: Coverage
         <Loaded result={page}>
           {({ total, more }) => (
             <>
+              {selector && <SearchProgress of={search} />}
               {rows.length > 0 && table}
               {rows.length === 0 &&
                 (total && (selector || offset) ? (

@@ -1,7 +1,8 @@
 // The dead letter queues that have messages, with one button to retry them all.
 
 import { askToApply, askToRetryAll } from "../actions/messages";
-import { listOfNames } from "../api/coverage";
+import { queueScope } from "../actions/scope";
+import { type Coverage, listOfNames } from "../api/coverage";
 import { type Destination, useDestinationList } from "../api/lists";
 import { isDeadLetterQueue, plural } from "../format";
 import { destinationHref } from "../route";
@@ -14,7 +15,7 @@ import { view } from "../view";
 /** The page asks for this many queues, the largest first. */
 const maxQueues = 500;
 
-function columnsOf(broker: string): Column<Destination>[] {
+function columnsOf(broker: string, coverage: Coverage): Column<Destination>[] {
   const holders = ({ parts = [] }: Destination) =>
     listOfNames(parts.filter(({ size }) => size > 0).map((part) => `${part.broker}: ${part.size}`));
   return [
@@ -35,8 +36,8 @@ function columnsOf(broker: string): Column<Destination>[] {
     {
       label: "Actions",
       kind: "actions",
-      cell: ({ name, size }) => (
-        <Action onClick={() => askToApply("retry", { queue: name, total: size, broker })}>
+      cell: (row) => (
+        <Action onClick={() => askToApply("retry", queueScope(row, broker, coverage))}>
           Retry
         </Action>
       ),
@@ -58,12 +59,12 @@ export function DeadLettersPage() {
   const total = queues?.reduce((sum, { size }) => sum + size, 0) ?? 0;
   const isCut = !!data && data.total > data.items.length;
   const about = `${isCut ? "at least " : atLeast(data)}${plural(total, "dead letter")}`;
-  const names = queues?.map(({ name }) => name) ?? [];
+  const scopes = queues?.map((row) => queueScope(row, broker, data)) ?? [];
   return (
     <>
       <PageHeader title="Dead letters" beside={<ViewSelect />} about={queues && about}>
         {total > 0 && !isCut && (
-          <Action kind="primary" onClick={() => askToRetryAll(names, total, broker)}>
+          <Action kind="primary" onClick={() => askToRetryAll(scopes, broker)}>
             Retry all
           </Action>
         )}
@@ -73,7 +74,7 @@ export function DeadLettersPage() {
       <Card>
         <PagedTable
           result={{ data: queues && pageOf(queues), error }}
-          columns={columnsOf(broker)}
+          columns={columnsOf(broker, data ?? {})}
           rowKey={(row) => row.name}
           empty={<Empty icon="check" title="No dead letters were found" />}
         />

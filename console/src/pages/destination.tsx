@@ -183,7 +183,9 @@ export function DestinationPage() {
         parent={{ label: list, href: href(list.toLowerCase()) }}
         about={hasBridges.value && <a href={href("", { queue: name })}>Show on the network map</a>}
       >
-        {destination && <DestinationActions destination={destination} />}
+        {destination && (
+          <DestinationActions destination={destination} coverage={result.data ?? {}} />
+        )}
       </PageHeader>
       <Incomplete of={result.data} />
       {!isTopic(name) && <MessagesElsewhere queue={name} />}

@@ -1,5 +1,6 @@
 // The latest lines of the broker's log, and the incidents of its history.
 
+import { showsMaster } from "../api/live";
 import { useQuery } from "../api/query";
 import type { Event } from "../api/schema";
 import { dateTime } from "../format";
@@ -96,7 +97,7 @@ export function EventsPage() {
   );
   const about = incidents
     ? "The incidents of the last 24 hours, also from before a restart, newest first."
-    : "The latest lines of this broker's log, newest first.";
+    : `The latest lines of ${showsMaster.value ? "the master" : "this broker"}'s log, newest first.`;
   return (
     <>
       <PageHeader title="Events" about={about} />

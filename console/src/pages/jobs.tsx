@@ -4,7 +4,7 @@ import { post } from "../api/client";
 import { type Placed, useList } from "../api/lists";
 import { overview } from "../api/live";
 import type { Job } from "../api/schema";
-import { dateTime, duration, plural, shortName } from "../format";
+import { dateTime, duration, exactDuration, plural, shortName } from "../format";
 import { href, param } from "../route";
 import { Action, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
@@ -25,7 +25,7 @@ function askToDelete({ id, destination, broker: holder }: Placed<Job>) {
 
 function Schedule({ job }: { job: Job }) {
   if (job.cron) return <Name mono text={job.cron} />;
-  if (Number(job.period) > 0) return <>every {duration(Number(job.period))}</>;
+  if (Number(job.period) > 0) return <>every {exactDuration(Number(job.period))}</>;
   return <>{job.redelivery ? "redelivery" : "once"}</>;
 }
 

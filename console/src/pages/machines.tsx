@@ -132,7 +132,7 @@ const identity: Column<Row> = {
 };
 
 function Backlog({ report, latest }: Row) {
-  if (report) return <>{compact(latest?.messages ?? report.counts.messages)}</>;
+  if (report) return <>{compact(report.counts.messages)}</>;
   if (!latest) return none;
   return (
     <>

@@ -2,6 +2,7 @@
 // that cannot ask its master.
 
 import { post } from "../api/client";
+import { ownMember } from "../api/live";
 import { useQuery } from "../api/query";
 import type { Group, Member, Overview } from "../api/schema";
 import { count, duration, plural, sentence } from "../format";
@@ -12,9 +13,7 @@ function MakeMaster({ address }: { address: string }) {
   const transfer = () =>
     ask({
       title: `Make ${address} the master?`,
-      body: (
-        <p>This broker disconnects its clients and becomes a slave. Failover clients follow.</p>
-      ),
+      body: <p>The master disconnects its clients and becomes a slave. Failover clients follow.</p>,
       confirm: "Hand over",
       danger: true,
       run: () => post("members/transfer", { address }).then(() => `Handing over to ${address}.`),
@@ -77,7 +76,7 @@ function MemberBox({ member, group }: { member: Member; group: Group }) {
               {flaw}
             </Badge>
           ))}
-          {address === group.address && <Badge>this broker</Badge>}
+          {address === ownMember.value && <Badge>this broker</Badge>}
         </span>
         <small>
           <Name text={facts.filter(Boolean).join(" · ")} />

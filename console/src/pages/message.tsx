@@ -2,6 +2,7 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { ExportLink, MessageActions } from "../actions/messages";
+import { rowsScope } from "../actions/scope";
 import { brokerName } from "../api/live";
 import { useAskedBroker, useQuery } from "../api/query";
 import type { Body, Message, Property } from "../api/schema";
@@ -51,7 +52,15 @@ function Properties({ list }: { list: Property[] }) {
             </>
           ),
         },
-        { label: "Value", kind: "wide", cell: (row) => <Name mono text={row.value} /> },
+        {
+          label: "Value",
+          kind: "wide",
+          cell: (row) => (
+            <span class="verbatim">
+              <Name mono text={row.value} />
+            </span>
+          ),
+        },
       ]}
     />
   );
@@ -175,24 +184,25 @@ export function MessageView({ message, limit, withId, children }: ViewProps) {
 
 export function MessagePage() {
   const [queue, id] = [param("queue"), param("id")];
-  const result = useQuery("messages", { queue, id, limit: 1, bodyBytes }, 0);
+  const result = useQuery("messages", { queue, id, entry: param("entry"), limit: 1, bodyBytes }, 0);
   const trace = useQuery("trace", { messageId: id }, 5000, "");
   const message = result.data?.items[0];
   const broker = useAskedBroker();
-  const scope = { queue, broker, ids: [id] };
+  const scope = rowsScope(queue, broker, message ? [message] : []);
+  const queuePage = destinationHref(queue, param("from"));
   return (
     <>
       <PageHeader
         title={`Message${onBrokers(broker)}`}
         about={<Name mono text={id} />}
-        parent={{ label: shortName(queue), href: destinationHref(queue) }}
+        parent={{ label: shortName(queue), href: queuePage }}
       >
         {message && <ExportLink scope={scope} />}
         {message && (
           <MessageActions
             scope={scope}
             retry={!!message.originalDestination}
-            after={(action) => action !== "copy" && go(destinationHref(queue))}
+            after={(action) => action !== "copy" && go(queuePage)}
           />
         )}
       </PageHeader>

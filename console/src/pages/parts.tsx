@@ -13,7 +13,10 @@ import { allBrokers } from "../view";
 export const largestFirst = (parts: Part[]) =>
   parts.toSorted((x, y) => y.backlog - x.backlog || x.broker.localeCompare(y.broker));
 
-function figure(label: string, key: Exclude<keyof Part, "broker" | "paused">): Column<Part> {
+function figure(
+  label: string,
+  key: Exclude<keyof Part, "broker" | "paused" | "cutoff">,
+): Column<Part> {
   return { label, kind: "number", cell: (row) => <Count n={row[key] ?? 0} /> };
 }
 

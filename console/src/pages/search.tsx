@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { askToApply } from "../actions/messages";
+import { searchScope } from "../actions/scope";
 import type { Found } from "../api/client";
 import { isPartial } from "../api/coverage";
 import type { DeadLetterGroup } from "../api/schema";
@@ -48,18 +49,10 @@ export function SearchSummary({ of }: { of: Found }) {
   );
 }
 
-function groupColumns(
-  queue: string,
-  broker: string,
-  { maxSequence, maxSequences }: Found,
-): Column<DeadLetterGroup>[] {
+function groupColumns(queue: string, broker: string, found: Found): Column<DeadLetterGroup>[] {
   const retry = ({ id, origin, cause, count: n }: DeadLetterGroup) =>
     askToApply("retry", {
-      queue,
-      group: id,
-      broker,
-      maxSequence,
-      maxSequences,
+      ...searchScope({ queue, group: id }, broker, found),
       count: n,
       about: `From ${shortName(origin)}: ${cause || "no cause"}`,
     });

@@ -25,6 +25,8 @@ interface Question {
   body: ComponentChildren;
   confirm: string;
   danger?: boolean;
+  /** stopped says what holds if the user closes the dialog while the action runs. */
+  stopped?: string;
   /** run does the action, and returns the line that reports it. */
   run: (job: Job) => Promise<string>;
 }
@@ -85,7 +87,7 @@ function PartlyDoneDialog({ of }: { of: PartlyDone }) {
 
 const dismiss = () => (question.value = undefined);
 
-function Dialog({ title, body, confirm, danger, run }: Question) {
+function Dialog({ title, body, confirm, danger, stopped, run }: Question) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [running, setRunning] = useState<AbortController>();
   const [progress, setProgress] = useState<{ fraction: number; text: string }>();
@@ -110,7 +112,7 @@ function Dialog({ title, body, confirm, danger, run }: Question) {
         dialog.current?.close();
         partlyDone.value = cause;
       } else if (stop.signal.aborted) {
-        toast("warn", "Stopped. What was already done is not undone.");
+        toast("warn", stopped ?? "Stopped. What was already done is not undone.");
       } else {
         setError(sentence(asApiError(cause).message));
       }
@@ -145,7 +147,7 @@ function Dialog({ title, body, confirm, danger, run }: Question) {
           </label>
         )}
         <footer>
-          <Button onClick={() => dialog.current?.close()}>{progress ? "Stop" : "Cancel"}</Button>
+          <Button onClick={() => dialog.current?.close()}>{running ? "Stop" : "Cancel"}</Button>
           <button class={`button primary ${danger ? "danger" : ""}`} aria-disabled={!!running}>
             {confirm}
           </button>

@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { ConnectorSwitch } from "../actions/connectors";
 import { setPaused } from "../actions/destinations";
 import { askToApply } from "../actions/messages";
+import { queueScope } from "../actions/scope";
 import { brokerName, overview } from "../api/live";
 import { useQuery } from "../api/query";
 import type { Attention, Finding } from "../api/schema";
@@ -16,7 +17,9 @@ import { ReasonCode } from "./reasons";
 
 /** argument matches what follows a command's name, as far as it cannot be prose. */
 const argument = String.raw` (?:(?:-b|--broker) [^\s,;]+|--?[a-z][^\s,;]*|[A-Z]{2,}\b|'[^']*'|"[^"]*"|[^\s,;]*[\w>*][:/.=]+[\w>*][^\s,;]*)`;
-const command = new RegExp(`(hopwire [a-z-]+(?:${argument})*)`);
+/** These commands always have a name as their next word, which may look like prose. */
+const withName = String.raw`(?:retire|connector (?:start|stop|remove))(?: (?:-b|--broker) [^\s,;]+| --all-brokers)* [^\s,;'"-][^\s,;]*`;
+const command = new RegExp(`(hopwire (?:${withName}|[a-z-]+)(?:${argument})*)`);
 
 /** Prose shows one of the broker's texts, with its commands set off. */
 function Prose({ text }: { text: string }) {
@@ -60,6 +63,12 @@ const usersOfLimit: Record<string, ComponentChildren> = {
   xaBranches: branches,
 };
 
+function RetryButton({ queue }: { queue: string }) {
+  const { data } = useQuery("destination", { name: queue }, 2000, "");
+  if (!data) return null;
+  return <Action onClick={() => askToApply("retry", queueScope(data, ""))}>Retry</Action>;
+}
+
 /** Fix is the button for a finding of this broker, if the console has one. */
 function Fix({ of: finding }: { of: Finding }) {
   const { part, subject, reason, limit } = finding;
@@ -68,7 +77,7 @@ function Fix({ of: finding }: { of: Finding }) {
     return <Action onClick={() => setPaused(queue, false, "")}>Resume</Action>;
   }
   if (queue && isDeadLetterQueue(queue) && !limit) {
-    return <Action onClick={() => askToApply("retry", { queue, broker: "" })}>Retry</Action>;
+    return <RetryButton queue={queue} />;
   }
   if (part === "bridge") {
     const stopped = overview.value?.status.bridges.find(

@@ -163,9 +163,11 @@ interface FieldProps {
   placeholder?: string;
   /** onEnter makes the field wait for the Enter key, instead of a pause in typing. */
   onEnter?: boolean;
+  /** onType gets the text before it is applied. */
+  onType?: (text: string) => void;
 }
 
-export function SearchField({ label, name = "search", placeholder, onEnter }: FieldProps) {
+export function SearchField({ label, name = "search", placeholder, onEnter, onType }: FieldProps) {
   const current = param(name);
   const [text, setText] = useState(current);
   const timer = useRef<number | undefined>(undefined);
@@ -190,6 +192,7 @@ export function SearchField({ label, name = "search", placeholder, onEnter }: Fi
         value={text}
         onInput={({ currentTarget: { value } }) => {
           setText(value);
+          onType?.(value);
           clearTimeout(timer.current);
           if (!onEnter || !value) timer.current = window.setTimeout(commit, 200, value);
         }}

@@ -136,6 +136,25 @@ func (a *Admin) Remove(name message.Destination, by string, done func(Removed, e
 		Count: out.Dropped, Text: "deleted" + out.text()}, func() { done(out, nil) })
 }
 
+// RemoveUpTo is Remove, but also fails if a message has arrived since a cutoff, which may be zero.
+func (a *Admin) RemoveUpTo(name message.Destination, cutoff dest.Cutoff, by string,
+	done func(Removed, error)) {
+	switch now := a.Cutoff(name); {
+	case cutoff.IsZero(), now.IsZero(), now == cutoff:
+		a.Remove(name, by, done)
+	case !cutoff.IsOfSameQueue(&now):
+		done(Removed{}, errCountedEarlier(name))
+	default:
+		done(Removed{}, message.Errorf(message.IllegalState, "%s was not deleted, because messages have"+
+			" arrived since it was counted; look at it again", name))
+	}
+}
+
+// Cutoff returns the present cutoff of a queue, or the zero value if there is no such queue.
+func (a *Admin) Cutoff(name message.Destination) dest.Cutoff {
+	return a.dests.Cutoff(a.dests.Find(name))
+}
+
 // RemoveSubscription deletes a durable subscription. It fails with an error of kind NotFound if
 // there is none, and of kind IllegalState if it is in use.
 func (a *Admin) RemoveSubscription(clientID, name, by string, done func(Removed, error)) {

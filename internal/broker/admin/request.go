@@ -2,6 +2,8 @@ package admin
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
@@ -35,6 +37,11 @@ type Request struct {
 	Selector *selector.Selector
 	IDs      map[string]bool
 	Screen   Screen
+	// Entries, unless it is nil, selects only the messages with those sequences. Unlike an id, a
+	// sequence belongs to one message of the queue.
+	Entries map[uint64]bool
+	// Cutoff, unless it is zero, leaves out the messages that have arrived after it.
+	Cutoff dest.Cutoff
 	// Skip is how many selected messages are passed over first, and Limit how many are handled
 	// after that. A Limit of 0 means all.
 	Skip, Limit int64
@@ -56,6 +63,11 @@ type Listed struct {
 	Message    *message.Message
 	Redelivery int32
 	State      State
+	Entry uint64 // its sequence in the queue
+}
+
+func listedOf(e *queue.Entry) Listed {
+	return Listed{e.Message, e.RedeliveryCount(), stateOf(e), e.Seq}
 }
 
 // State says whether somebody holds a message, which keeps an operator from changing it.
@@ -114,11 +126,15 @@ func (r *Request) releases() bool { return r.Action == Move && r.To == r.Queue }
 
 // selectsAll reports whether the request is for the whole queue.
 func (r *Request) selectsAll() bool {
-	return r.Selector == nil && r.IDs == nil && r.Screen == nil && r.Skip == 0 && r.Limit == 0
+	return r.Selector == nil && r.IDs == nil && r.Entries == nil && r.Screen == nil &&
+		r.Skip == 0 && r.Limit == 0
 }
 
 func (r *Request) selects(e *queue.Entry) bool {
 	if r.releases() && len(e.Message.BrokerPath) == 0 {
+		return false
+	}
+	if r.Entries != nil && !r.Entries[e.Seq] {
 		return false
 	}
 	return (r.IDs == nil || r.IDs[e.Message.ID.String()]) && (r.Selector == nil ||
@@ -144,6 +160,23 @@ func (r *Request) appliesToHeld(e *queue.Entry) bool {
 	case Move, Retry, List:
 	}
 	return false
+}
+
+// browser returns a view of the part of a queue in which the request may select messages.
+func (r *Request) browser(q *queue.Queue) *queue.Browser {
+	view := q.Browse()
+	if !r.Cutoff.IsZero() {
+		view.EndAt(r.Cutoff.Ends)
+	}
+	if sequences := slices.Collect(maps.Keys(r.Entries)); len(sequences) > 0 {
+		view.Between(slices.Min(sequences), slices.Max(sequences))
+	}
+	return view
+}
+
+func errCountedEarlier(name message.Destination) error {
+	return message.Errorf(message.IllegalState, "nothing was changed, because the broker has"+
+		" restarted or %s was created anew since its messages were counted; look at it again", name)
 }
 
 // source returns the queue that the request is for, or nil.
@@ -172,6 +205,8 @@ func (r *Request) check(dests *dest.Registry) error {
 		return refuse("%s is a topic, and only a queue's messages can be selected", r.Queue)
 	case d == nil || d.Queue == nil:
 		return dests.NotFound(r.Queue)
+	case !r.Cutoff.IsZero() && !r.Cutoff.IsOfSameQueue(new(dests.Cutoff(d))):
+		return errCountedEarlier(r.Queue)
 	case r.Action != Move && r.Action != Copy:
 		return nil
 	case r.To == r.Queue && r.Action == Copy:

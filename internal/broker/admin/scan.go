@@ -62,7 +62,7 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 		return nil
 	}
 	d := r.source(a.dests)
-	s := &Scan{Request: r, a: a, d: d, view: d.Queue.Browse(), done: done,
+	s := &Scan{Request: r, a: a, d: d, view: r.browser(d.Queue), done: done,
 		screened: map[uint64]bool{}}
 	if r.Selector != nil && r.Screen == nil {
 		s.view.Select(r.Selector)
@@ -210,7 +210,7 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 		s.Skip--
 		return nil, false
 	case s.Action == List:
-		s.satisfied = !s.Visit(Listed{e.Message, e.RedeliveryCount(), state})
+		s.satisfied = !s.Visit(listedOf(e))
 		return nil, !s.satisfied
 	case state != Pending && !s.appliesToHeld(e):
 		s.out.add(state)

@@ -98,6 +98,7 @@ func (in *Inspector) Gauges() iter.Seq[Gauges] {
 type DestinationDetail struct {
 	DestinationStatus
 	Load
+	Cutoff dest.Cutoff
 	MemoryBytes      int64
 	MemoryLimitBytes int64 // its own, or else the broker's
 	Durables         int
@@ -124,6 +125,7 @@ func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 		x.MemoryLimitBytes = cmp.Or(x.MemoryLimitBytes, in.Dests.Memory.Limit())
 		x.GetsDeadLetters = deadLetters.has(name)
 		x.Load = in.loadOf(d)
+		x.Cutoff = in.Dests.Cutoff(d)
 		if x.OldestAtLeast {
 			d.ReadOldest()
 		}

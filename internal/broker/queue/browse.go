@@ -28,18 +28,41 @@ func (b *band) following(seq uint64) *Entry {
 type Browser struct {
 	queue *Queue
 	from  uint64                // the next sequence to visit
-	ends  [message.Bands]uint64 // where each band ended when the browser started
+	ends  Ends // where each band ended when the browser started
 
 	lookup message.Lookup // see Select
 }
 
-// Browse returns a browser at the start of the queue.
-func (q *Queue) Browse() *Browser {
-	v := &Browser{queue: q}
+// Ends has a sequence for each band, before which that band ends. It is 0 for a band that the queue
+// lacks.
+type Ends [message.Bands]uint64
+
+// Ends returns the sequences that the next entries will get.
+func (q *Queue) Ends() (ends Ends) {
 	for b := range q.Bands() {
-		v.ends[b] = q.band(b).next
+		ends[b] = q.band(b).next
 	}
-	return v
+	return ends
+}
+
+// Browse returns a browser at the start of the queue.
+func (q *Queue) Browse() *Browser { return &Browser{queue: q, ends: q.Ends()} }
+
+// EndAt leaves out the entries that were added since the queue had those Ends.
+func (v *Browser) EndAt(ends Ends) {
+	for b := range v.ends {
+		v.ends[b] = min(v.ends[b], ends[b])
+	}
+}
+
+// Between leaves out the entries before the sequence first, and after the sequence last.
+func (v *Browser) Between(first, last uint64) {
+	v.from = first
+	for b := range v.ends {
+		if v.ends[b] > last {
+			v.ends[b] = last + 1
+		}
+	}
 }
 
 // Next returns the next entry in memory, or the paged-out range that precedes it. At the end all

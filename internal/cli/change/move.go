@@ -117,27 +117,27 @@ func (c *Retry) Run(ctx context.Context, s *command.Streams) error {
 func applyToMessages(ctx context.Context, s *command.Streams, which target.NetworkFlags,
 	force command.ForceFlag, r operate.MessageRequest,
 ) error {
-	question := confirmation{force, string(r.Action) + " the selected messages of " + r.Queue}
+	question := confirmation{force, string(r.Action) + " the selected messages of " + r.Queue, &r}
 	if which.AllBrokers {
-		entry, err := selectNetwork(ctx, s, which.Flags, question, r.Queue)
+		entry, counted, err := selectNetwork(ctx, s, which.Flags, question, r.Queue)
 		if err != nil {
 			return err
 		}
-		return applyOnNetwork(ctx, s, entry, r)
+		return applyOnNetwork(ctx, s, entry, r, counted)
 	}
-	brokers, err := selectBrokers(ctx, s, which.Flags, question, r.Queue)
+	brokers, counted, err := selectBrokers(ctx, s, which.Flags, question, r.Queue)
 	if err != nil {
 		return err
 	}
-	err = applyOnEach(ctx, s, brokers, r)
+	err = applyOnEach(ctx, s, brokers, r, counted)
 	target.NoteMessages(ctx, s.Err, brokers, r.Queue)
 	return err
 }
 
 func applyOnNetwork(ctx context.Context, s *command.Streams, entry *target.Broker,
-	r operate.MessageRequest,
+	r operate.MessageRequest, counted allbrokers.PerBroker,
 ) error {
-	request, err := json.Marshal(r)
+	request, err := json.Marshal(allbrokers.MessageRequest{MessageRequest: r, Cutoffs: counted})
 	if err != nil {
 		return err
 	}
@@ -166,10 +166,11 @@ func applyOnNetwork(ctx context.Context, s *command.Streams, entry *target.Broke
 
 // applyOnEach runs a request on one broker after the other.
 func applyOnEach(ctx context.Context, s *command.Streams, brokers []*target.Broker,
-	r operate.MessageRequest,
+	r operate.MessageRequest, counted cutoffs,
 ) error {
 	var found int64
 	for _, a := range brokers {
+		r.Cutoff = counted[a]
 		bar := command.Progress{Out: s.Err, On: command.IsTerminal(s.Err)}
 		result, err := a.Apply(ctx, r,
 			func(p operate.Applied) { bar.ShowBar(p.Examined, p.Total, p.Done) })

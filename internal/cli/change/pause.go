@@ -25,7 +25,7 @@ func (c *pauseArgs) run(ctx context.Context, s *command.Streams, paused bool, re
 	if c.AllBrokers {
 		return literally(name, c.runOnNetwork(ctx, s, queue, paused, queue+result))
 	}
-	brokers, err := selectBrokers(ctx, s, c.Flags, unasked, queue)
+	brokers, _, err := selectBrokers(ctx, s, c.Flags, unasked, queue)
 	if err != nil {
 		return literally(name, err)
 	}

@@ -39,7 +39,7 @@ func (c *Purge) Run(ctx context.Context, s *command.Streams) error {
 }
 
 func (c *Purge) purge(ctx context.Context, s *command.Streams, name string) error {
-	question := confirmation{c.ForceFlag, "purge " + name}
+	question := confirmation{ForceFlag: c.ForceFlag, what: "purge " + name}
 	if c.AllBrokers {
 		all, err := changeNetwork[allbrokers.Purged](ctx, s, c.Flags, question,
 			"/all/destinations/purge", name)
@@ -51,12 +51,12 @@ func (c *Purge) purge(ctx context.Context, s *command.Streams, name string) erro
 		}
 		return printTotal(s.Out, &all.Coverage, describePurge(name, &all.Purged))
 	}
-	brokers, err := selectBrokers(ctx, s, c.Flags, question, name)
+	brokers, counted, err := selectBrokers(ctx, s, c.Flags, question, name)
 	if err != nil {
 		return err
 	}
 	err = runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
-		p, err := a.Purge(ctx, name)
+		p, err := a.Purge(ctx, name, counted[a])
 		if err != nil {
 			return "", err
 		}
@@ -97,7 +97,7 @@ func (c *Delete) Run(ctx context.Context, s *command.Streams) error {
 }
 
 func (c *Delete) remove(ctx context.Context, s *command.Streams, name string) error {
-	question := confirmation{c.ForceFlag, "delete " + name}
+	question := confirmation{ForceFlag: c.ForceFlag, what: "delete " + name}
 	describe := func(r *manage.Removed) string { return name + " was deleted" + describeRemoved(r) }
 	if c.AllBrokers {
 		all, err := changeNetwork[allbrokers.Removed](ctx, s, c.Flags, question,
@@ -110,12 +110,12 @@ func (c *Delete) remove(ctx context.Context, s *command.Streams, name string) er
 		}
 		return printTotal(s.Out, &all.Coverage, plural.Of(all.Dropped, "message")+" deleted")
 	}
-	brokers, err := selectBrokers(ctx, s, c.Flags, question, name)
+	brokers, counted, err := selectBrokers(ctx, s, c.Flags, question, name)
 	if err != nil {
 		return err
 	}
 	err = runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
-		r, err := a.Remove(ctx, name)
+		r, err := a.Remove(ctx, name, counted[a])
 		if err != nil {
 			return "", err
 		}

@@ -36,7 +36,7 @@ func (c *DeadLetters) Run(ctx context.Context, s *command.Streams) error {
 	if name.IsZero() || name.IsPattern() {
 		return c.listMatching(ctx, s, name)
 	}
-	brokers, _, err := c.BrokersWithDestination(ctx, name.String())
+	brokers, err := c.BrokersWithDestination(ctx, name.String())
 	if err != nil {
 		return err
 	}

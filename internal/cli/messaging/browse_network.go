@@ -185,6 +185,9 @@ func (m *managedBrowse) read(ctx context.Context, queue, selector string,
 }
 
 func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Writer) error {
+	if m.Count && !m.AllBrokers && len(m.Exclude) == 0 && m.Limit == 0 {
+		return m.count(ctx, queue)
+	}
 	excluded := map[string]bool{}
 	for _, x := range m.Exclude {
 		_, err := m.read(ctx, queue, selector([]string{x}), operate.MessageFilter{},
@@ -217,6 +220,20 @@ func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Wr
 		m.summarise(queue, result, counts, total)
 	}
 	return err
+}
+
+// count lets the broker count the matches, which is much cheaper than to export them.
+func (m *managedBrowse) count(ctx context.Context, queue string) error {
+	r := allbrokers.SearchRequest{SearchRequest: operate.SearchRequest{Queue: queue,
+		Selector: m.selector(), MessageFilter: m.filter}}
+	found, err := allbrokers.Follow[allbrokers.SearchResult](ctx, m.entry,
+		"/all/messages/search?local=true&"+r.Query().Encode(), nil, func(*allbrokers.SearchResult) {})
+	if err != nil {
+		return err
+	}
+	m.coverage.Join(&found.Coverage)
+	m.summarise(queue, nil, nil, int(found.Matched))
+	return nil
 }
 
 func (m *managedBrowse) summarise(queue string, result *allbrokers.Exported, counts map[string]int,

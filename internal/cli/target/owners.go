@@ -58,13 +58,13 @@ func (f Flags) BrokersWith(ctx context.Context, what string, all func(*manage.St
 // BrokersWithDestination is BrokersWith for a queue or topic. If no selected broker has it, the
 // error says whether others do.
 func (f Flags) BrokersWithDestination(ctx context.Context, name string,
-) (have []*Broker, text string, err error) {
+) (have []*Broker, err error) {
 	brokers, err := f.FindAll(ctx)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	brokers = Running(brokers)
-	have, text, err = f.selectAmong(ctx, brokers, name, DestinationsOf,
+	have, _, err = f.selectAmong(ctx, brokers, name, DestinationsOf,
 		func(st *manage.Status) string { return describeDestination(st, name) })
 	switch _, isAmbiguous := errors.AsType[command.UsageError](err); {
 	case isAmbiguous:
@@ -74,7 +74,7 @@ func (f Flags) BrokersWithDestination(ctx context.Context, name string,
 			err = fmt.Errorf("%w; %s", err, line)
 		}
 	}
-	return have, text, err
+	return have, err
 }
 
 func (f Flags) selectAmong(ctx context.Context, brokers []*Broker, what string,

@@ -307,7 +307,7 @@ func TestRetainedMessagesFollowTheSubscriptionOptionsAndSurviveARestart(t *testi
 	c.Expect(c.Message(raw.QoS0, 0, "r/a", "live"), c.Message(raw.QoS0|raw.Retain, 0, "r/a", "live"))
 	c.Leave()
 
-	_, err := b.Remove(t.Context(), "topic://r.c")
+	_, err := b.Remove(t.Context(), "topic://r.c", "")
 	must.OK(t, err)
 	b.restart()
 	c = b.open(raw.Login{Version: 5})

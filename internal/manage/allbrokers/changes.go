@@ -14,6 +14,14 @@ import (
 // named is the request of a change to one destination.
 type named struct {
 	Name string `json:"name"`
+	Cutoff string `json:"cutoff,omitempty"`
+}
+
+// Counted is the request of a change to a destination whose messages an operator may have counted.
+type Counted struct {
+	Name string `json:"name" minLength:"1" maxLength:"65535"`
+	// Cutoffs, from a query, leaves out the other brokers, and the messages that have arrived since.
+	Cutoffs PerBroker `json:"cutoffs,omitempty"`
 }
 
 // openForChange is openQueue for an operator who must be allowed to change this broker. Each other
@@ -48,11 +56,11 @@ func (n *Network) Pause(ctx context.Context, name string, paused bool) (*Changed
 	}
 	answers := askAll(ctx, q.round, brokers, func(ctx context.Context, b *broker) (*From, error) {
 		if !slices.Contains(holders, b) {
-			if _, err := Post[struct{}](ctx, b, "/destinations/create", named{name}); err != nil {
+			if _, err := Post[struct{}](ctx, b, "/destinations/create", named{Name: name}); err != nil {
 				return nil, err
 			}
 		}
-		changed, err := Post[From](ctx, b, path, named{name})
+		changed, err := Post[From](ctx, b, path, named{Name: name})
 		if paused && message.KindOf(err) == message.NotFound {
 			err = message.Errorf(message.Unavailable, "the queue was deleted meanwhile; try again")
 		}
@@ -120,12 +128,12 @@ type PurgedPart struct {
 }
 
 // Purge deletes the waiting messages of a queue.
-func (n *Network) Purge(ctx context.Context, name string) (*Purged, error) {
-	q, err := n.openForChange(ctx, name)
+func (n *Network) Purge(ctx context.Context, r Counted) (*Purged, error) {
+	q, err := n.openForChange(ctx, r.Name)
 	if err != nil {
 		return nil, err
 	}
-	parts, err := changeHolders[PurgedPart](ctx, q, "/destinations/purge")
+	parts, err := changeHolders[PurgedPart](ctx, q, r.Cutoffs, "/destinations/purge")
 	if err != nil {
 		return nil, err
 	}
@@ -155,12 +163,12 @@ type RemovedPart struct {
 }
 
 // Remove deletes a destination on the brokers where it is not in use.
-func (n *Network) Remove(ctx context.Context, name string) (*Removed, error) {
-	q, err := n.openForChange(ctx, name)
+func (n *Network) Remove(ctx context.Context, r Counted) (*Removed, error) {
+	q, err := n.openForChange(ctx, r.Name)
 	if err != nil {
 		return nil, err
 	}
-	parts, err := changeHolders[RemovedPart](ctx, q, "/destinations/delete")
+	parts, err := changeHolders[RemovedPart](ctx, q, r.Cutoffs, "/destinations/delete")
 	if err != nil {
 		return nil, err
 	}
@@ -172,10 +180,15 @@ func (n *Network) Remove(ctx context.Context, name string) (*Removed, error) {
 	return result, nil
 }
 
-func changeHolders[T any, P part[T]](ctx context.Context, q *queue, path string,
+func changeHolders[T any, P part[T]](ctx context.Context, q *queue, cutoffs PerBroker, path string,
 ) (manage.List[T], error) {
-	answers := askAll(ctx, q.round, q.holders(), func(ctx context.Context, b *broker) (*T, error) {
-		return Post[T](ctx, b, path, named{q.name})
+	selected, err := parseSelection(false, nil, cutoffs, nil)
+	if err != nil {
+		return nil, err
+	}
+	holders := selected.among(q.holders())
+	answers := askAll(ctx, q.round, holders, func(ctx context.Context, b *broker) (*T, error) {
+		return Post[T](ctx, b, path, named{q.name, selected.cutoffs.one(b)})
 	})
 	if len(answers) == 0 && q.refusal != nil {
 		return nil, q.refusal
@@ -188,7 +201,9 @@ func changeHolders[T any, P part[T]](ctx context.Context, q *queue, path string,
 type MessageRequest struct {
 	operate.MessageRequest
 	// MaxSequences, from a SearchResult, leaves out the messages that have arrived since that search.
-	MaxSequences Sequences `json:"maxSequences,omitempty"`
+	MaxSequences PerBroker `json:"maxSequences,omitempty"`
+	// Cutoffs is as in Counted. The Entries name their brokers in the same way.
+	Cutoffs PerBroker `json:"cutoffs,omitempty"`
 }
 
 // Applied is the result of a MessageRequest.
@@ -210,7 +225,8 @@ type AppliedPart struct {
 func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	progress func(*operate.Applied),
 ) (*Applied, error) {
-	sequences, err := request.MaxSequences.parse(request.MaxSequence)
+	selected, err := parseSelection(request.MaxSequence != 0 || request.Cutoff != "",
+		request.MaxSequences, request.Cutoffs, request.Entries)
 	if err != nil {
 		return nil, err
 	}
@@ -221,11 +237,12 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	sums := newTally((*operate.Applied).Add, progress)
 	applyOn := func(ctx context.Context, b *broker) (*AppliedPart, error) {
 		own := request.MessageRequest
-		own.MaxSequence = sequences[b.name]
+		own.MaxSequence = selected.maxSequence(b)
+		own.Shown = operate.Shown{Entries: selected.entries.all(b), Cutoff: selected.cutoffs.one(b)}
 		return applyOn(ctx, b, own, sums)
 	}
 	result := &Applied{}
-	holders := sequences.among(q.holders())
+	holders := selected.among(q.holders())
 	atOnce := max(len(holders), 1)
 	hasLimit := request.Limit > 0
 	if hasLimit {

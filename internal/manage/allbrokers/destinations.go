@@ -47,18 +47,20 @@ type DestinationPart struct {
 	Producers int   `json:"producers"`
 	Scheduled int64 `json:"scheduled"`
 	Paused    bool  `json:"paused"`
+	Cutoff string `json:"cutoff,omitempty"`
 }
 
 func (d *Destination) add(broker string, x *operate.Destination) {
 	if len(d.Parts) == 0 {
 		d.Destination = *x
+		d.Cutoff = "" // each part has its own
 	} else {
 		d.PartlyPaused = d.PartlyPaused || d.Paused != x.Paused
 		d.Add(x)
 	}
 	d.Parts = append(d.Parts, DestinationPart{From: From{broker}, Size: x.Size, Backlog: x.Backlog,
 		InFlight: x.InFlight, Consumers: x.Consumers, Producers: x.Producers, Scheduled: x.Scheduled,
-		Paused: x.Paused})
+		Paused: x.Paused, Cutoff: x.Cutoff})
 }
 
 // DestinationPage is one page of the destinations, with one item for each name.
@@ -155,6 +157,7 @@ type OneDestination struct {
 	Coverage
 	// Destination is nil if no broker that has answered has it.
 	Destination *Destination `json:"destination,omitempty"`
+	Cutoffs PerBroker `json:"cutoffs,omitempty"`
 }
 
 // Destination returns one queue, or a topic given as topic://NAME.
@@ -163,7 +166,7 @@ func (n *Network) Destination(ctx context.Context, name string) (*OneDestination
 	if err != nil {
 		return nil, err
 	}
-	result := &OneDestination{Coverage: q.coverage()}
+	result := &OneDestination{Coverage: q.coverage(), Cutoffs: q.cutoffs()}
 	if len(q.before) > 0 {
 		result.Destination = &Destination{}
 	}

@@ -29,7 +29,7 @@ type Exported struct {
 func (n *Network) Export(ctx context.Context, r SearchRequest,
 	write func(broker string, line []byte) error,
 ) (*Exported, error) {
-	sequences, err := r.MaxSequences.parse(r.MaxSequence)
+	selected, err := r.selection()
 	if err != nil {
 		return nil, err
 	}
@@ -39,10 +39,10 @@ func (n *Network) Export(ctx context.Context, r SearchRequest,
 	}
 	result := &Exported{}
 	repeats := newRepeats(q)
-	for _, b := range sequences.among(q.holders()) {
+	for _, b := range selected.among(q.holders()) {
 		share := Share{From: From{b.name}}
 		var writeErr error
-		err := eachLine(ctx, b, "/messages/export?"+r.queryFor(b, sequences), func(line []byte) error {
+		err := eachLine(ctx, b, "/messages/export?"+r.queryFor(b, selected), func(line []byte) error {
 			isRepeat, err := repeats.has(b, line)
 			switch {
 			case err != nil:

@@ -44,8 +44,9 @@ func (n *Network) find(ctx context.Context, onlyLocal bool, wanted string) (*rou
 		used: map[address]bool{}}
 	f.local = &broker{isLocal: true, base: "http://localhost", caller: &n.caller,
 		transport: inProcess{n.caller.Local}}
+	isAlone := []string{strconv.FormatBool(onlyLocal)}
 	roster, err := Get[operate.Roster](ctx, f.local, RosterPath,
-		url.Values{"local": {strconv.FormatBool(onlyLocal)}})
+		url.Values{"local": isAlone, "brief": isAlone})
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -22,7 +21,8 @@ type Message struct {
 // MessagePage is one page of a queue's messages, broker after broker.
 type MessagePage struct {
 	Page[Message]
-	More bool `json:"more"` // another page follows
+	More    bool      `json:"more"` // another page follows
+	Cutoffs PerBroker `json:"cutoffs,omitempty"`
 }
 
 // Browse returns one page of a queue's messages. It uses only the fields for a queue.
@@ -37,7 +37,7 @@ func (n *Network) Browse(ctx context.Context, r operate.BrowseRequest) (*Message
 	if err != nil {
 		return nil, err
 	}
-	page := &MessagePage{}
+	page := &MessagePage{Cutoffs: q.cutoffs()}
 	for _, a := range q.before {
 		size := a.value.Size
 		page.Total += size
@@ -85,43 +85,11 @@ func (p *MessagePage) extend(ctx context.Context, q *queue, b *broker, r operate
 	return int64(skipHere)
 }
 
-// Sequences has the operate.SearchResult.MaxSequence of each broker, written as N:BROKER.
-type Sequences []string
-
-// sequenceMap has the same by the name of the broker. nil selects all messages of all brokers.
-type sequenceMap map[string]int64
-
-// parse refuses the maxSequence of one broker's search, which means nothing on another broker.
-func (s Sequences) parse(ofOneBroker int64) (sequenceMap, error) {
-	if ofOneBroker != 0 {
-		return nil, message.Errorf(message.IllegalState, "maxSequence belongs to one broker; pass the"+
-			" maxSequences of a search of all brokers")
-	}
-	if s == nil { // an empty list is that of a search which no broker has answered
-		return nil, nil
-	}
-	byName := sequenceMap{}
-	for _, text := range s {
-		number, name, _ := strings.Cut(text, ":")
-		sequence, err := strconv.ParseInt(number, 10, 64)
-		if err != nil || name == "" {
-			return nil, message.Errorf(message.IllegalState, "%.100q is not one of the maxSequences of a"+
-				" search", text)
-		}
-		byName[name] = sequence
-	}
-	return byName, nil
-}
-
-// among leaves out the brokers on which the search has found nothing, or that it has not reached.
-func (m sequenceMap) among(brokers []*broker) []*broker {
-	return slices.DeleteFunc(brokers, func(b *broker) bool { return m != nil && m[b.name] <= 0 })
-}
-
 // SearchRequest selects messages of a queue on all brokers.
 type SearchRequest struct {
 	operate.SearchRequest
-	MaxSequences Sequences
+	// MaxSequences and Cutoffs are from a query of all brokers. The Entries name their brokers too.
+	MaxSequences, Cutoffs PerBroker
 	// OnlyLocal leaves out all other brokers.
 	OnlyLocal bool
 }
@@ -133,9 +101,15 @@ func (r *SearchRequest) Query() url.Values {
 		"limit": {strconv.Itoa(r.Limit)}}
 }
 
-func (r *SearchRequest) queryFor(b *broker, sequences sequenceMap) string {
+func (r *SearchRequest) selection() (selection, error) {
+	return parseSelection(r.MaxSequence != 0 || r.Cutoff != "", r.MaxSequences, r.Cutoffs, r.Entries)
+}
+
+func (r *SearchRequest) queryFor(b *broker, selected selection) string {
 	query := r.Query()
-	query.Set("maxSequence", strconv.FormatInt(sequences[b.name], 10))
+	query.Set("maxSequence", strconv.FormatInt(selected.maxSequence(b), 10))
+	query.Set("cutoff", selected.cutoffs.one(b))
+	query["entry"] = selected.entries.all(b)
 	return query.Encode()
 }
 
@@ -148,6 +122,7 @@ type SearchResult struct {
 	Matched      int64                                `json:"matched"`
 	Unreadable   int64                                `json:"unreadable"`
 	MaxSequences manage.List[string]                  `json:"maxSequences"`
+	Cutoffs      PerBroker                            `json:"cutoffs,omitempty"`
 	Items        manage.List[Match]                   `json:"items"`
 	Groups       manage.List[operate.DeadLetterGroup] `json:"groups"`
 	Ungrouped    int64                                `json:"ungrouped"`
@@ -182,7 +157,7 @@ func countsOf(r *operate.SearchResult) *SearchResult {
 // counts so far.
 func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*SearchResult),
 ) (*SearchResult, error) {
-	sequences, err := r.MaxSequences.parse(r.MaxSequence)
+	selected, err := r.selection()
 	if err != nil {
 		return nil, err
 	}
@@ -191,9 +166,9 @@ func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*Se
 		return nil, err
 	}
 	sums := newTally((*SearchResult).addCounts, progress)
-	answers := askAll(ctx, q.round, sequences.among(q.holders()),
+	answers := askAll(ctx, q.round, selected.among(q.holders()),
 		func(ctx context.Context, b *broker) (*operate.SearchResult, error) {
-			return Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, sequences), nil,
+			return Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, selected), nil,
 				func(sofar *operate.SearchResult) { sums.update(b, countsOf(sofar)) })
 		})
 	if len(answers) == 0 && q.refusal != nil {
@@ -208,6 +183,7 @@ func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*Se
 		result.Brokers = append(result.Brokers, SearchShare{Share{from, found.Total}, found.Matched})
 		result.MaxSequences = append(result.MaxSequences,
 			strconv.FormatInt(found.MaxSequence, 10)+":"+from.Broker)
+		result.Cutoffs = result.Cutoffs.With(found.Cutoff, from.Broker)
 		for _, m := range found.Items[:min(len(found.Items), r.Limit-len(result.Items))] {
 			result.Items = append(result.Items, Match{from, m})
 		}

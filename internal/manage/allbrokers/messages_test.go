@@ -68,6 +68,26 @@ func TestTheMessagesOfAQueueAreReadAndChangedOnAllBrokers(t *testing.T) {
 		`"complete":true.*?"dropped":3,`)
 }
 
+func TestAnActionSparesTheBrokersAndTheMessagesThatWereNotCounted(t *testing.T) {
+	t.Parallel()
+	a, b, c := chain(t)
+	a.send("Q", 2)
+	b.send("Q", 2)
+	counted := get[allbrokers.OneDestination](a, "/all/destination?name=Q").Cutoffs
+	body := string(must.Get(json.Marshal(allbrokers.Counted{Name: "Q", Cutoffs: counted}))(t))
+	b.send("Q", 1)
+	c.send("Q", 1)
+	a.expect("/all/destinations/purge", body, http.StatusOK, `"complete":true.*?"dropped":4,`)
+	a.expect("/all/destinations/delete", body, http.StatusOK, `"complete":false.*have arrived since`)
+	a.expect("/all/destination?name=Q", "", http.StatusOK,
+		`"parts":\[{"broker":"b","size":1,[^}]*},{"broker":"c","size":1,`)
+
+	a.send("Q", 1) // the queue is new, and uses the same sequences again
+	a.expect("/all/destinations/purge", body, http.StatusOK, `created anew.*?"dropped":0,`)
+	a.expect("/destinations/purge", `{"name":"Q","cutoff":"1.x"}`, http.StatusConflict,
+		`is not the cutoff of a queue`)
+}
+
 func TestAPauseHoldsOnABrokerThatLacksTheQueue(t *testing.T) {
 	t.Parallel()
 	a, _, c := chain(t)

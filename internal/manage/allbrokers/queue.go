@@ -72,3 +72,11 @@ func (q *queue) finish(ctx context.Context) Coverage {
 	c.Complete = c.Complete && crossed == 0
 	return c
 }
+
+// cutoffs returns those of the states before the request.
+func (q *queue) cutoffs() (all PerBroker) {
+	for _, a := range q.before {
+		all = all.With(a.value.Cutoff, a.broker.name)
+	}
+	return all
+}

@@ -139,14 +139,14 @@ func (c *Client) ChangeConnector(ctx context.Context, action, target string) ([]
 }
 
 // Purge deletes the waiting messages of a queue. It has no timeout of its own.
-func (c *Client) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
-	q := url.Values{"queue": {queue}}
+func (c *Client) Purge(ctx context.Context, queue, cutoff string) (*manage.Purged, error) {
+	q := url.Values{"queue": {queue}, "cutoff": {cutoff}}
 	return call[manage.Purged](ctx, c, http.MethodPost, "/purge?"+q.Encode())
 }
 
 // Remove deletes a destination that is not in use.
-func (c *Client) Remove(ctx context.Context, destination string) (*manage.Removed, error) {
-	q := url.Values{"destination": {destination}}
+func (c *Client) Remove(ctx context.Context, destination, cutoff string) (*manage.Removed, error) {
+	q := url.Values{"destination": {destination}, "cutoff": {cutoff}}
 	return call[manage.Removed](ctx, c, http.MethodPost, "/remove?"+q.Encode())
 }
 

@@ -53,7 +53,7 @@ func (s *subject) Decide(_ context.Context, xid string, commit bool) error {
 
 func (s *subject) Operations() (operate.Operations, error) { return s, nil }
 
-func (s *subject) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
+func (s *subject) Purge(ctx context.Context, queue, _ string) (*manage.Purged, error) {
 	s.by = manage.Operator(ctx)
 	if queue != "a b" {
 		return nil, message.Errorf(message.NotFound, "broker b has no %s", queue)
@@ -61,7 +61,7 @@ func (s *subject) Purge(ctx context.Context, queue string) (*manage.Purged, erro
 	return &manage.Purged{Dropped: 7, InDoubt: 2}, nil
 }
 
-func (s *subject) Remove(_ context.Context, d string) (*manage.Removed, error) {
+func (s *subject) Remove(_ context.Context, d, _ string) (*manage.Removed, error) {
 	if d != "topic://a&b" {
 		return nil, message.Errorf(message.IllegalState, "%s has consumers", d)
 	}
@@ -317,7 +317,7 @@ func TestOperatorActionsReachTheBrokerAndAreAnswered(t *testing.T) {
 	s, _ := serve(t)
 	c := running(t)[0]
 	want := manage.Purged{Dropped: 7, InDoubt: 2}
-	if p, err := c.Purge(t.Context(), "a b"); err != nil || *p != want {
+	if p, err := c.Purge(t.Context(), "a b", ""); err != nil || *p != want {
 		t.Errorf("purged %+v, %v", p, err)
 	}
 	if self := fmt.Sprint(", pid ", os.Getpid()); !strings.HasPrefix(s.by, "user ") ||
@@ -326,13 +326,13 @@ func TestOperatorActionsReachTheBrokerAndAreAnswered(t *testing.T) {
 			t.Errorf("asked by %q", s.by)
 		}
 	}
-	if _, err := c.Purge(t.Context(), "q"); message.KindOf(err) != message.NotFound {
+	if _, err := c.Purge(t.Context(), "q", ""); message.KindOf(err) != message.NotFound {
 		t.Error(err)
 	}
-	if r, err := c.Remove(t.Context(), "topic://a&b"); err != nil || r.Dropped != 8 {
+	if r, err := c.Remove(t.Context(), "topic://a&b", ""); err != nil || r.Dropped != 8 {
 		t.Errorf("removed %+v, %v", r, err)
 	}
-	if _, err := c.Remove(t.Context(), "q"); message.KindOf(err) != message.IllegalState {
+	if _, err := c.Remove(t.Context(), "q", ""); message.KindOf(err) != message.IllegalState {
 		t.Error(err)
 	}
 	if a, err := c.AdoptDurable(t.Context(), "c", "s", "p&1"); err != nil || a.Peer != "p&1" {

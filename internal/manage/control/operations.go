@@ -73,10 +73,10 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 		return ops.ChangeConnector(ctx, q.Get("action"), q.Get("what"))
 	},
 	"POST /purge": func(ctx context.Context, ops operations, q url.Values) (any, error) {
-		return ops.Purge(ctx, q.Get("queue"))
+		return ops.Purge(ctx, q.Get("queue"), q.Get("cutoff"))
 	},
 	"POST /remove": func(ctx context.Context, ops operations, q url.Values) (any, error) {
-		return ops.Remove(ctx, q.Get("destination"))
+		return ops.Remove(ctx, q.Get("destination"), q.Get("cutoff"))
 	},
 	"POST /adopt-durable": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		return ops.AdoptDurable(ctx, q.Get("client"), q.Get("name"), q.Get("peer"))

@@ -31,6 +31,9 @@ func FromListed(x admin.Listed, bodyBytes int, names map[message.BrokerID]string
 		Priority: int(m.Priority), Redeliveries: x.Redelivery, TimestampMs: m.Timestamp,
 		ArrivedMs: m.BrokerInTime, ExpirationMs: m.Expiration,
 		Body: Body{Type: bodyTypes[m.Body], Length: len(m.Content)}}
+	if x.Entry != 0 {
+		out.Entry = strconv.FormatUint(x.Entry, 10)
+	}
 	for _, id := range m.BrokerPath {
 		out.Route = append(out.Route, RouteStep{ID: string(id), Name: names[id]})
 	}

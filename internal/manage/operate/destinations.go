@@ -83,6 +83,8 @@ type Destination struct {
 	MemoryBytes      int64  `json:"memoryBytes"`
 	MemoryLimitBytes int64  `json:"memoryLimitBytes"` // its own or else the broker's; 0 is none
 	Durables         int    `json:"durables"`         // a topic's durable subscriptions
+	// Cutoff lets an action on a queue spare the messages that arrive after this answer.
+	Cutoff string `json:"cutoff,omitempty"`
 	// Backlog is Size for a queue. A topic's message counts once for each subscriber that has it in
 	// its backlog.
 	Backlog int64 `json:"backlog"`
@@ -198,7 +200,7 @@ func FromDetail(d *inspect.DestinationDetail) Destination {
 	return Destination{Destination: manage.FromDestination(&d.DestinationStatus),
 		Kind: kindNames[d.Name.Kind], PhysicalName: d.Name.Name, Dispatched: d.Counts.Dispatched,
 		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Sizes.Sum, MemoryBytes: d.MemoryBytes,
-		MemoryLimitBytes: d.MemoryLimitBytes, Durables: d.Durables,
+		MemoryLimitBytes: d.MemoryLimitBytes, Durables: d.Durables, Cutoff: d.Cutoff.String(),
 		Backlog: d.Messages, OldestMs: d.Oldest.Milliseconds(), OldestAtLeast: d.OldestAtLeast,
 		StoredBytes: d.StoredBytes, InPerSecond: d.InPerSecond, OutPerSecond: d.OutPerSecond,
 		Subscriptions:  d.Subscriptions,

@@ -72,7 +72,8 @@ func (j *JSONWriter) Flush() error {
 
 // WriteJSON writes the same JSON value as encoding/json would.
 func (p *MessagePage) WriteJSON(j *JSONWriter) {
-	j.trimmed(MessagePage{Total: p.Total, More: p.More}, 0, len("]}")) // Items is the last field
+	head := MessagePage{Total: p.Total, More: p.More, Cutoff: p.Cutoff}
+	j.trimmed(head, 0, len("]}")) // Items is the last field
 	for i := range p.Items {
 		if i > 0 {
 			j.Raw(",")

@@ -19,6 +19,7 @@ type BrowseRequest struct {
 
 	Selector string
 	ID       string // a JMSMessageID
+	Entry string // that of a Message
 	Offset   int64
 	Limit    int // 1 to MaxBrowse
 	// BodyBytes is how much of each body is returned. With 0, only its type and length are.
@@ -29,12 +30,15 @@ type BrowseRequest struct {
 type MessagePage struct {
 	Total int64                `json:"total"` // in the queue, whatever the selector
 	More  bool                 `json:"more"`  // another page follows
+	Cutoff string `json:"cutoff,omitempty"` // of a queue; see Shown
 	Items manage.List[Message] `json:"items"`
 }
 
 // Message is a message in a queue.
 type Message struct {
 	ID string `json:"id"`
+	// Entry tells the message apart from others with its id in the same queue.
+	Entry string `json:"entry,omitempty"`
 	// State is "pending", "inFlight", "transacted" or "inDoubt". Only a pending message can be moved
 	// or deleted. It is "" for a retained, a scheduled or a watched message.
 	State               string `json:"state"`

@@ -12,6 +12,8 @@ import (
 type Network interface {
 	// BrokerID returns this broker's id, without involving its loop.
 	BrokerID() string
+	// Identity returns the broker's name and id, without the figures that a Roster must count.
+	Identity() RosterEntry
 	// Roster lists the brokers, or with onlyLocal this one alone.
 	Roster(ctx context.Context, onlyLocal bool) (*Roster, error)
 	// Map returns the brokers and bridges.

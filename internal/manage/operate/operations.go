@@ -198,6 +198,7 @@ type MessageRequest struct {
 	// that a bridge leads to subscribers that may.
 	Force bool `json:"force,omitempty"`
 	MessageFilter
+	Shown
 	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers hold, as
 	// ActiveMQ's MBeans do. The JSON API cannot set it.
 	IncludeDelivered bool `json:"-"`

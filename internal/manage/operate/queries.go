@@ -43,11 +43,12 @@ type Changes interface {
 	// ChangeConnector starts, stops or removes the network connectors with the name in target. To add
 	// a connector, target holds its XML element, and the result has the notices about it.
 	ChangeConnector(ctx context.Context, action, target string) ([]string, error)
-	// Purge durably deletes the waiting messages of a queue.
-	Purge(ctx context.Context, queue string) (*manage.Purged, error)
+	// Purge durably deletes the waiting messages of a queue. A cutoff that is not "" spares those
+	// that have arrived after it.
+	Purge(ctx context.Context, queue, cutoff string) (*manage.Purged, error)
 	// Remove durably deletes an unused destination. If the destination is in use, an error of kind
-	// IllegalState names the user.
-	Remove(ctx context.Context, destination string) (*manage.Removed, error)
+	// IllegalState names the user. It also fails if a message has arrived after the cutoff.
+	Remove(ctx context.Context, destination, cutoff string) (*manage.Removed, error)
 	// RemoveDurable durably deletes a durable subscription whose subscriber is offline.
 	RemoveDurable(ctx context.Context, clientID, name string) (*manage.Removed, error)
 	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. An empty

@@ -33,12 +33,21 @@ type MessageFilter struct {
 	MaxSequence int64 `json:"maxSequence,omitempty"`
 }
 
+// Shown narrows a request to the messages that an operator has seen. The zero value selects all.
+type Shown struct {
+	// Entries has the Entry of each message. Unlike an id, that belongs to one message of a queue.
+	Entries []string `json:"entries,omitempty"`
+	// Cutoff, from a query, leaves out the messages that have arrived since that query.
+	Cutoff string `json:"cutoff,omitempty"`
+}
+
 // SearchRequest selects the messages of a queue that meet all its conditions.
 type SearchRequest struct {
 	Queue    string
 	Selector string
 	IDs      []string // nil for any
 	MessageFilter
+	Shown
 	Limit int // how many of them are listed: 0 to MaxBrowse
 }
 
@@ -50,6 +59,7 @@ type SearchResult struct {
 	// Unreadable counts the bodies that are damaged or inflate beyond MaxBrowseBytes. They do not
 	// match.
 	Unreadable int64 `json:"unreadable"`
+	Cutoff string `json:"cutoff,omitempty"` // see Shown
 	// MaxSequence is the highest brokerSequenceId among the matches.
 	MaxSequence int64              `json:"maxSequence"`
 	Items       manage.List[Match] `json:"items"`
@@ -62,6 +72,7 @@ type SearchResult struct {
 // Match is a message that a search has found.
 type Match struct {
 	ID        string `json:"id"`
+	Entry string `json:"entry,omitempty"` // as in Message
 	State     string `json:"state"` // as in Message
 	ArrivedMs int64  `json:"arrivedMs"`
 	Priority  int    `json:"priority"`

@@ -42,8 +42,9 @@ func (c *Collector) Add(x admin.Listed) {
 	c.addToGroup(m)
 	if len(r.Items) < c.limit {
 		head := operate.FromListed(x, 0, nil, nil)
-		item := operate.Match{ID: head.ID, State: head.State, ArrivedMs: head.ArrivedMs,
-			Priority: head.Priority, BodyType: head.Body.Type, Length: head.Body.Length}
+		item := operate.Match{ID: head.ID, Entry: head.Entry, State: head.State,
+			ArrivedMs: head.ArrivedMs, Priority: head.Priority, BodyType: head.Body.Type,
+			Length: head.Body.Length}
 		item.Before, item.Text, item.After = c.matcher.excerpt(m)
 		r.Items = append(r.Items, item)
 	}

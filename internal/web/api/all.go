@@ -126,13 +126,13 @@ func (s *service) addAllLists() {
 func (s *service) addAllChanges() {
 	type changed = allbrokers.Changed
 	changeAll(s, route{"/all/destinations/purge", "purgeAllQueue", "Purge a queue on all brokers"},
-		func(ctx context.Context, n network, d Named) (*allbrokers.Purged, error) {
-			return n.Purge(ctx, d.Name)
+		func(ctx context.Context, n network, d allbrokers.Counted) (*allbrokers.Purged, error) {
+			return n.Purge(ctx, d)
 		})
 	changeAll(s, route{"/all/destinations/delete", "deleteAllDestination",
 		"Delete an unused destination on all brokers"},
-		func(ctx context.Context, n network, d Named) (*allbrokers.Removed, error) {
-			return n.Remove(ctx, d.Name)
+		func(ctx context.Context, n network, d allbrokers.Counted) (*allbrokers.Removed, error) {
+			return n.Remove(ctx, d)
 		})
 	changeAll(s, route{"/all/destinations/pause", "pauseAllQueue",
 		"Pause a queue on all brokers, and create it where it is missing"},
@@ -168,6 +168,7 @@ type allBrowseQuery struct {
 type AllMessageQuery struct {
 	MessageQuery
 	MaxSequences []string `query:"maxSequences,explode" doc:"From the result of a search. Repeatable."`
+	Cutoffs []string `query:"cutoffs,explode" doc:"From a query of all brokers. Repeatable."`
 	Local        bool     `query:"local" doc:"Leave out the other brokers."`
 }
 
@@ -175,6 +176,9 @@ func (q *AllMessageQuery) ofAll(limit int) allbrokers.SearchRequest {
 	r := allbrokers.SearchRequest{SearchRequest: q.request(limit), OnlyLocal: q.Local}
 	if len(q.MaxSequences) > 0 {
 		r.MaxSequences = q.MaxSequences
+	}
+	if len(q.Cutoffs) > 0 {
+		r.Cutoffs = q.Cutoffs
 	}
 	return r
 }

@@ -49,6 +49,12 @@ type Named struct {
 	Name string `json:"name" minLength:"1" maxLength:"65535"`
 }
 
+// NamedWithCutoff names a destination whose messages an operator may have counted.
+type NamedWithCutoff struct {
+	Named
+	Cutoff string `json:"cutoff,omitempty" doc:"From a query: spares the messages that arrive later."`
+}
+
 func (s *service) addDestinations() {
 	query(s, route{"/destinations", "listDestinations", "One page of the queues and topics"},
 		func(ctx context.Context, ops operations, q *DestinationsQuery,
@@ -68,12 +74,12 @@ func (s *service) addDestinations() {
 			return Done{}, ops.Create(ctx, d.Name)
 		})
 	change(s, route{"/destinations/delete", "deleteDestination", "Delete an unused destination"},
-		func(ctx context.Context, ops operations, d Named) (*manage.Removed, error) {
-			return ops.Remove(ctx, d.Name)
+		func(ctx context.Context, ops operations, d NamedWithCutoff) (*manage.Removed, error) {
+			return ops.Remove(ctx, d.Name, d.Cutoff)
 		})
 	change(s, route{"/destinations/purge", "purgeQueue", "Delete the waiting messages of a queue"},
-		func(ctx context.Context, ops operations, d Named) (*manage.Purged, error) {
-			return ops.Purge(ctx, d.Name)
+		func(ctx context.Context, ops operations, d NamedWithCutoff) (*manage.Purged, error) {
+			return ops.Purge(ctx, d.Name, d.Cutoff)
 		})
 	change(s, route{"/destinations/pause", "pauseQueue", "Stop the deliveries of a queue"},
 		func(ctx context.Context, ops operations, d Named) (Done, error) {

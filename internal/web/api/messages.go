@@ -17,6 +17,7 @@ type browseQuery struct {
 	Queue     string `query:"queue" required:"true"`
 	Selector  string `query:"selector"`
 	ID        string `query:"id" doc:"A JMSMessageID."`
+	Entry string `query:"entry" doc:"The entry of a message."`
 	Offset    int64  `query:"offset" minimum:"0"`
 	Limit     int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	BodyBytes int    `query:"bodyBytes" minimum:"0" maximum:"33554432" default:"1024"`
@@ -41,7 +42,7 @@ func (s *service) addMessages() {
 	query(s, route{"/messages", "browse", "One page of a queue's messages"},
 		func(ctx context.Context, ops operations, q *browseQuery) (*operate.MessagePage, error) {
 			return ops.Browse(ctx, operate.BrowseRequest{Queue: q.Queue, Selector: q.Selector, ID: q.ID,
-				Offset: q.Offset, Limit: q.Limit, BodyBytes: q.BodyBytes})
+				Entry: q.Entry, Offset: q.Offset, Limit: q.Limit, BodyBytes: q.BodyBytes})
 		})
 	change(s, route{"/messages/send", "send", "Send a text message"},
 		func(ctx context.Context, ops operations, r operate.SendRequest) (Identified, error) {

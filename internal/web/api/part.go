@@ -13,11 +13,15 @@ import (
 
 type rosterQuery struct {
 	Local bool `query:"local" doc:"Do not ask the other brokers."`
+	Brief bool `query:"brief" doc:"Return only this broker's name and id."`
 }
 
 func (s *service) addPart() {
 	query(s, route{allbrokers.RosterPath, "getRoster", "The brokers, as they announce themselves"},
 		func(ctx context.Context, ops operations, q *rosterQuery) (*operate.Roster, error) {
+			if q.Brief {
+				return &operate.Roster{Brokers: []operate.RosterEntry{ops.Identity()}}, nil
+			}
 			return ops.Roster(ctx, q.Local)
 		})
 	query(s, route{allbrokers.KeysPath, "listDestinationKeys",

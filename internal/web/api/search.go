@@ -22,10 +22,13 @@ type MessageQuery struct {
 	IgnoreCase  bool     `query:"ignoreCase"`
 	Group       string   `query:"group" doc:"The id of a group of dead letters."`
 	MaxSequence int64    `query:"maxSequence" minimum:"0" doc:"From the result of a search."`
+	Entries []string `query:"entry,explode" doc:"The entry of a message. Repeatable."`
+	Cutoff string `query:"cutoff" doc:"From a query: leaves out later messages."`
 }
 
 func (q *MessageQuery) request(limit int) operate.SearchRequest {
 	return operate.SearchRequest{Queue: q.Queue, Selector: q.Selector, IDs: q.IDs, Limit: limit,
+		Shown: operate.Shown{Entries: q.Entries, Cutoff: q.Cutoff},
 		MessageFilter: operate.MessageFilter{Grep: q.Grep, IgnoreCase: q.IgnoreCase, Group: q.Group,
 			MaxSequence: q.MaxSequence}}
 }

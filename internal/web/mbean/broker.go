@@ -248,7 +248,7 @@ func destinationOperations(word string, kind operate.Kind) []Operation {
 		action(func(v *View, a arguments) error { return v.ops.Create(v.ctx, scheme+a.text("name")) },
 			"add"+word+"(name)"),
 		action(func(v *View, a arguments) error {
-			_, err := v.ops.Remove(v.ctx, scheme+a.text("name"))
+			_, err := v.ops.Remove(v.ctx, scheme+a.text("name"), "")
 			return ignoreNotFound(err)
 		}, "remove"+word+"(name)"),
 		op(func(v *View, a arguments) (string, error) { return queryDestinations(v, kind, a) },
