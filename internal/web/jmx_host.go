@@ -22,7 +22,7 @@ const (
 
 // stubHosts chooses the host that an RMI stub names on a port with TLS. A current JDK verifies that
 // the certificate is valid for that host, whichever address the user has typed. But a certificate
-// may also name other brokers, or an alias of several, and the client would then act on another one.
+// may also name other brokers, or an alias of several, and lead the client to another broker.
 type stubHosts struct {
 	bound   string // the host that the port listens on
 	machine string // the machine's name, or ""

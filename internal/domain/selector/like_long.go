@@ -7,7 +7,7 @@ import (
 )
 
 // Backtracking in a long pattern would cost the product of its length and the string's, while all
-// clients wait. So such a pattern is split at each %, and the runs are searched one after the other.
+// clients wait. So such a pattern is split at each %, and the runs are searched in turn.
 
 // likeRun is a part of a pattern without %.
 type likeRun struct {
