@@ -63,7 +63,7 @@ type Listed struct {
 	Message    *message.Message
 	Redelivery int32
 	State      State
-	Entry uint64 // its sequence in the queue
+	Entry      uint64 // its sequence in the queue
 }
 
 func listedOf(e *queue.Entry) Listed {

@@ -34,9 +34,9 @@ type Runtime struct {
 
 	Failures failure.Table // added to by Fail
 
-	Counts  Counts
-	Started time.Duration // when the broker started; monotonic
-	StartedMs int64 // the same since 1970
+	Counts    Counts
+	Started   time.Duration // when the broker started; monotonic
+	StartedMs int64         // the same since 1970
 	// Tick is the time at which the last loop iteration ended. It is a cheap approximation of Mono
 	// for code that runs once per message.
 	Tick time.Duration

@@ -98,7 +98,7 @@ func (in *Inspector) Gauges() iter.Seq[Gauges] {
 type DestinationDetail struct {
 	DestinationStatus
 	Load
-	Cutoff dest.Cutoff
+	Cutoff           dest.Cutoff
 	MemoryBytes      int64
 	MemoryLimitBytes int64 // its own, or else the broker's
 	Durables         int

@@ -27,8 +27,8 @@ func (b *band) following(seq uint64) *Entry {
 // started and still exist when it reaches them.
 type Browser struct {
 	queue *Queue
-	from  uint64                // the next sequence to visit
-	ends  Ends // where each band ended when the browser started
+	from  uint64 // the next sequence to visit
+	ends  Ends   // where each band ended when the browser started
 
 	lookup message.Lookup // see Select
 }

@@ -13,7 +13,7 @@ import (
 
 // named is the request of a change to one destination.
 type named struct {
-	Name string `json:"name"`
+	Name   string `json:"name"`
 	Cutoff string `json:"cutoff,omitempty"`
 }
 

@@ -40,14 +40,14 @@ type Destination struct {
 // DestinationPart is a destination on one broker.
 type DestinationPart struct {
 	From
-	Size      int64 `json:"size"`
-	Backlog   int64 `json:"backlog"`
-	InFlight  int   `json:"inFlight"`
-	Consumers int   `json:"consumers"`
-	Producers int   `json:"producers"`
-	Scheduled int64 `json:"scheduled"`
-	Paused    bool  `json:"paused"`
-	Cutoff string `json:"cutoff,omitempty"`
+	Size      int64  `json:"size"`
+	Backlog   int64  `json:"backlog"`
+	InFlight  int    `json:"inFlight"`
+	Consumers int    `json:"consumers"`
+	Producers int    `json:"producers"`
+	Scheduled int64  `json:"scheduled"`
+	Paused    bool   `json:"paused"`
+	Cutoff    string `json:"cutoff,omitempty"`
 }
 
 func (d *Destination) add(broker string, x *operate.Destination) {
@@ -157,7 +157,7 @@ type OneDestination struct {
 	Coverage
 	// Destination is nil if no broker that has answered has it.
 	Destination *Destination `json:"destination,omitempty"`
-	Cutoffs PerBroker `json:"cutoffs,omitempty"`
+	Cutoffs     PerBroker    `json:"cutoffs,omitempty"`
 }
 
 // Destination returns one queue, or a topic given as topic://NAME.

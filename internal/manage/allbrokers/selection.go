@@ -79,7 +79,7 @@ func (s selection) maxSequence(b *broker) int64 {
 	return n
 }
 
-// among leaves out the brokers that were not counted, and those on which a search has found nothing.
+// among leaves out the brokers that were not counted, or on which a search has found nothing.
 func (s selection) among(brokers []*broker) []*broker {
 	return slices.DeleteFunc(brokers, func(b *broker) bool {
 		hasNoMatch := s.sequences != nil && s.maxSequence(b) <= 0

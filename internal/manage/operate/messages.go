@@ -19,7 +19,7 @@ type BrowseRequest struct {
 
 	Selector string
 	ID       string // a JMSMessageID
-	Entry string // that of a Message
+	Entry    string // that of a Message
 	Offset   int64
 	Limit    int // 1 to MaxBrowse
 	// BodyBytes is how much of each body is returned. With 0, only its type and length are.
@@ -28,10 +28,10 @@ type BrowseRequest struct {
 
 // MessagePage is the result of a BrowseRequest.
 type MessagePage struct {
-	Total int64                `json:"total"` // in the queue, whatever the selector
-	More  bool                 `json:"more"`  // another page follows
-	Cutoff string `json:"cutoff,omitempty"` // of a queue; see Shown
-	Items manage.List[Message] `json:"items"`
+	Total  int64                `json:"total"`            // in the queue, whatever the selector
+	More   bool                 `json:"more"`             // another page follows
+	Cutoff string               `json:"cutoff,omitempty"` // of a queue; see Shown
+	Items  manage.List[Message] `json:"items"`
 }
 
 // Message is a message in a queue.

@@ -58,8 +58,8 @@ type SearchResult struct {
 	Matched  int64 `json:"matched"`
 	// Unreadable counts the bodies that are damaged or inflate beyond MaxBrowseBytes. They do not
 	// match.
-	Unreadable int64 `json:"unreadable"`
-	Cutoff string `json:"cutoff,omitempty"` // see Shown
+	Unreadable int64  `json:"unreadable"`
+	Cutoff     string `json:"cutoff,omitempty"` // see Shown
 	// MaxSequence is the highest brokerSequenceId among the matches.
 	MaxSequence int64              `json:"maxSequence"`
 	Items       manage.List[Match] `json:"items"`
@@ -72,8 +72,8 @@ type SearchResult struct {
 // Match is a message that a search has found.
 type Match struct {
 	ID        string `json:"id"`
-	Entry string `json:"entry,omitempty"` // as in Message
-	State     string `json:"state"` // as in Message
+	Entry     string `json:"entry,omitempty"` // as in Message
+	State     string `json:"state"`           // as in Message
 	ArrivedMs int64  `json:"arrivedMs"`
 	Priority  int    `json:"priority"`
 	BodyType  string `json:"bodyType"`

@@ -16,7 +16,7 @@ func TestTheSyntaxOfJavaIsRead(t *testing.T) {
 		`a-1 { M$1 REQUISITE; N Optional x=y x=z; };`:      `map[a-1:[{1 M$1 1 map[]} {1 N 3 map[x:z]}]]`,
 		`"a b" { "M" "sufficient" "k"="v w"; };`:           `map[a b:[{1 M 2 map[k:v w]}]]`,
 		"/* x\n*/ a { // }\n / ;\n M required; }; /* open": `map[a:[{4 M 0 map[]}]]`,
-		"a {\r\n\rM required; };":                    `map[a:[{3 M 0 map[]}]]`,
+		"a {\r\n\rM required; };":                          `map[a:[{3 M 0 map[]}]]`,
 		`a { M required k="ldap://h/*x*/;"; };`:            `map[a:[{1 M 0 map[k:ldap://h/*x*/;]}]]`,
 		`a { M required k="\"\\\101\477\q\u0041"; };`:      `map[a:[{1 M 0 map[k:"\A'7qu0041]}]]`,
 		"a { M required k=\"open\n; };":                    `map[a:[{1 M 0 map[k:open]}]]`,

@@ -168,7 +168,7 @@ type allBrowseQuery struct {
 type AllMessageQuery struct {
 	MessageQuery
 	MaxSequences []string `query:"maxSequences,explode" doc:"From the result of a search. Repeatable."`
-	Cutoffs []string `query:"cutoffs,explode" doc:"From a query of all brokers. Repeatable."`
+	Cutoffs      []string `query:"cutoffs,explode" doc:"From a query of all brokers. Repeatable."`
 	Local        bool     `query:"local" doc:"Leave out the other brokers."`
 }
 

@@ -17,7 +17,7 @@ type browseQuery struct {
 	Queue     string `query:"queue" required:"true"`
 	Selector  string `query:"selector"`
 	ID        string `query:"id" doc:"A JMSMessageID."`
-	Entry string `query:"entry" doc:"The entry of a message."`
+	Entry     string `query:"entry" doc:"The entry of a message."`
 	Offset    int64  `query:"offset" minimum:"0"`
 	Limit     int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	BodyBytes int    `query:"bodyBytes" minimum:"0" maximum:"33554432" default:"1024"`

@@ -22,8 +22,8 @@ type MessageQuery struct {
 	IgnoreCase  bool     `query:"ignoreCase"`
 	Group       string   `query:"group" doc:"The id of a group of dead letters."`
 	MaxSequence int64    `query:"maxSequence" minimum:"0" doc:"From the result of a search."`
-	Entries []string `query:"entry,explode" doc:"The entry of a message. Repeatable."`
-	Cutoff string `query:"cutoff" doc:"From a query: leaves out later messages."`
+	Entries     []string `query:"entry,explode" doc:"The entry of a message. Repeatable."`
+	Cutoff      string   `query:"cutoff" doc:"From a query: leaves out later messages."`
 }
 
 func (q *MessageQuery) request(limit int) operate.SearchRequest {
