@@ -56,8 +56,7 @@ type Queue struct {
 	absences      Absences
 	withheld      withheld
 	damage        damage
-	reading       bool        // a page read is in progress
-	asked         seqRanges   // its ranges; more entries may be evicted during the read
+	asked         seqRanges   // the ranges being read; more entries may be evicted during the read
 	pages         uint64      // number of page reads so far
 	wanted        pageRequest // the next page to read
 	reader        reader      // the host's, for RequestPage
@@ -68,6 +67,7 @@ type Queue struct {
 	// true once the record is deleted, when only a read in progress can return it.
 	taken                 map[uint64]bool
 	anyDeleted            bool  // some value in taken is true
+	reading               bool  // a page read is in progress
 	sideReads             int   // side reads in progress; see BeginSideRead
 	heldCount             int   // number of held entries; each is in a held list of its band
 	resident              int64 // bytes of the entries in memory, pending or held
