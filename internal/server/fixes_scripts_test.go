@@ -194,7 +194,7 @@ var forwardingFixes = []fixCase{
 	{message.GroupElsewhere, "close the group's consumer", played{"",
 		"broker a policy.networkGroupLease=5000; broker b policy.networkGroupLease=5000;" +
 			" link a=b prefetch=1; sub b Q as X; run 10s; send a Q group=g; run 1s; sub a Q as C; run 1s;" +
-			" clog a->b; send a Q n=3 group=g; run 1s", "close X; run 1s; cut a-b; run 10m", 3}},
+			" clog a->b; send a Q n=3 group=g; run 1s", "close X; run 1s; heal a-b; run 1m", 3}},
 	{message.ConsumerMoved, "connect another consumer on the peer", played{"",
 		"broker a monitorConnectionSplits=true; broker b; link a->b;" +
 			" sub b Q as X prefetch=1 ack=manual; run 5s; failover X a noticed=1h; " + threeMessages,
