@@ -92,16 +92,11 @@ func TestUpdateNeverOverwritesAnEditedCopy(t *testing.T) {
 	expect(t, exitDone, `\AThe hosts' directories have`, "init", "--update", dir)
 }
 
-func TestAFolderWithoutSharedFilesGetsThemOnceItsHostsAgree(t *testing.T) {
+func TestAFolderWithoutSharedFilesIsToldToFetchThem(t *testing.T) {
 	t.Parallel()
 	dir := newCluster(t, "--mesh", "--hosts", "a,b")
-	for _, name := range []string{"shared", "admin/shared.sha256", "admin/env.sh"} {
-		must.OK(t, os.RemoveAll(dir+"/"+name))
-	}
-	editFile(t, dir+"/a/conf/activemq.xml", "10 gb", "7 gb")
-	expect(t, exitUsage, `b/conf/activemq.xml differ`, "init", "--update", dir)
-	editFile(t, dir+"/b/conf/activemq.xml", "10 gb", "7 gb")
-	expect(t, exitDone, `created .*shared/activemq.xml.*admin/env.sh`, "init", "--update", dir)
+	must.OK(t, os.RemoveAll(dir+"/shared"))
+	expect(t, exitUsage, `shared does not exist; .*deploy --fetch`, "init", "--update", dir)
 }
 
 func TestANewClusterReadsUTF8AndLimitsEachDestination(t *testing.T) {
