@@ -67,6 +67,8 @@ broker y
 link x=c ttl=2
 link y=c ttl=2
 run 1s
+sub x Consumer.A.VirtualTopic.T as V
+run 1s
 `
 
 // released is what released brokers send in that script. Add to it, but do not change it. A #
@@ -104,6 +106,11 @@ var released = []string{
 	`hopwire/4 mqtt .{"echoed":#}`,
 	`hopwire/4 mqtt .{"note":{"clientId":"D","offer":{…}},"to":["ID:b"],"hops":64}`,
 	`hopwire/4 mqtt .{"release":"D"}`,
+	`hopwire/4 demand .{"role":"listed"}`,
+	`hopwire/4 demand .{"notice":{"key":#},"id":#,"echo":true,"hops":64}`,
+	`hopwire/4 demand .{"echoed":#}`,
+	`hopwire/4 virtual-home {"name":"Consumer.A.VirtualTopic.T","broker":"ID:x","time":#,` +
+		`"spans":[{"maxHops":64}]}`,
 	`hopwire/4 groups .{"clock":#,"parts":true}`,
 	"hopwire/4 retained # # 0 H\x00",
 	"hopwire/4 retained # # 0 S\x00",

@@ -3,6 +3,8 @@ package virtualqueues
 import (
 	"encoding/json"
 	"testing"
+
+	"hopwire/test/kit/golden"
 )
 
 // These bytes are in users' stores and on their links. Add to them, but do not change them.
@@ -19,4 +21,10 @@ func TestTheStateOfAVirtualTopicsQueueKeepsItsBytes(t *testing.T) {
 	if got, _ := json.Marshal(want); string(got) != "{"+fields {
 		t.Errorf("command = %s, want {%s", got, fields)
 	}
+}
+
+func TestTheRecordOfAQueuesHomesKeepsItsKeys(t *testing.T) {
+	golden.JSON[sharedQueue](t, `{"version":1, "homes":[{"broker":"ID:a", "time":5,
+		"deleted":true, "inactive":true, "spans":[{"maxHops":3, "distance":1, "routed":true}]}],
+		"own":true}`)
 }
