@@ -233,7 +233,9 @@ func (in *instance) consume(ctx context.Context, s *source, handle func(*client.
 				return err
 			}
 			if !s.takeProbe(m) {
-				if s.lag > 0 && rungroup.Sleep(life, min(s.lag, s.lag-time.Since(m.Timestamp))) != nil {
+				hasLagged := s.lag <= 0 ||
+					rungroup.Sleep(life, min(s.lag, s.lag-time.Since(m.Timestamp))) == nil
+				if !hasLagged {
 					return nil
 				}
 				s.recorder.Arrive(numberOf(m), in.delivery(m))

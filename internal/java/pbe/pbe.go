@@ -10,7 +10,11 @@ import (
 )
 
 // The purposes of DeriveKey.
-const ForKey, ForIV, ForMAC = 1, 2, 3
+const (
+	ForKey = 1
+	ForIV  = 2
+	ForMAC = 3
+)
 
 // DeriveKey is the function of RFC 7292, appendix B.2. It returns size bytes.
 func DeriveKey(digest func() hash.Hash, password string, salt []byte, iterations int, purpose byte,
