@@ -73,7 +73,8 @@ func TestQueriesAboutReachEndWithTheirNeed(t *testing.T) {
 			}
 			clear(commands)
 			play("run 1m")
-			if delete(commands, "time"); len(commands) > 0 {
+			delete(commands, "time")
+			if len(commands) > 0 {
 				t.Errorf("the idle brokers exchange %v", commands)
 			}
 		})
