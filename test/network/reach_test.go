@@ -50,13 +50,13 @@ func TestQueriesAboutReachEndWithTheirNeed(t *testing.T) {
 			for i := range c.queues {
 				play(fmt.Sprintf("send a one.%d.%d%s as P", i/1000, i, strings.Repeat("x", c.padding)))
 				if i%1000 == 999 {
-					play("run 1s")
+					play("run 5s") // the simulated store reads the records of one new queue at a time
 				}
 			}
 			play("run 5s")
 			forEachConsumer("close B%d")
 			play("run 1s")
-			forEachConsumer("sub c one.%d.> as C%[1]d")
+			forEachConsumer("sub c one.%d.> as C%[1]d\nrun 5s")
 			play("run 1m")
 			for i := 0; i < c.queues; i += 1000 {
 				want := fmt.Sprintf("C%d got %d, %[2]d different\n", i/1000, min(1000, c.queues-i))
