@@ -202,6 +202,7 @@ func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
   listens   any  nio://127\.0\.0\.1:0
   store     `+store+`
   limits    memory [^\n]*
+  scheduler on: [^\n]*
   bridge    north to tcp://a:1
   bridge    north to tcp://b:2
   bridge    pair to tcp://c:3, of 2 addresses
@@ -419,5 +420,5 @@ func TestACheckPrintsLimitsAndTheFullStorePath(t *testing.T) {
 		`\n            data/b/KahaDB is a relative path: starting from another directory creates`+
 		` a new, empty store`+
 		`\n  limits    memory 1.0 GiB, store 5.0 GiB, temp 50.0 GiB( \(its disk has [^)]* free\))?\n`+
-		`(  compat .*\n)  checked `, "start", "--check", file)
+		`  scheduler on: .*\n(  compat .*\n)  checked `, "start", "--check", file)
 }

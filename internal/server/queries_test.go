@@ -178,7 +178,8 @@ func TestAnOperatorsMessageNeedsABrokerLogin(t *testing.T) {
 }
 
 func TestInvalidRequestsAreRefusedInOneLine(t *testing.T) {
-	b := operated(t, "", `<destinations><queue physicalName="q"/></destinations>`)
+	b := operated(t, `schedulerSupport="false"`,
+		`<destinations><queue physicalName="q"/></destinations>`)
 	ctx := t.Context()
 	sendErr := func(r operate.SendRequest) error { _, err := b.Send(ctx, r); return err }
 	browseErr := func(r operate.BrowseRequest) error { _, err := b.Browse(ctx, r); return err }
