@@ -48,8 +48,8 @@ type Request struct {
 	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers have received
 	// and not acknowledged. Move and Retry ignore it, because such a message would be processed twice.
 	IncludeDelivered bool
-	// Force makes Move send a message to a topic even if only a subscriber that is not known may select
-	// it, such as one that is two links away.
+	// Force makes Move send a message to a topic even if only a subscriber that is not known may
+	// select it, such as one that is two links away.
 	Force bool
 
 	By string

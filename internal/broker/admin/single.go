@@ -6,7 +6,8 @@ import (
 	"hopwire/internal/store"
 )
 
-// Retained calls done with the retained message of a topic, which must not be modified, or with nil.
+// Retained calls done with the retained message of a topic, which must not be modified, or with
+// nil.
 func (a *Admin) Retained(topic message.Destination, done func(*message.Message)) {
 	d := a.dests.Find(topic)
 	if d == nil || d.Retained() == nil || d.Retained().Expired(a.rt.Wall()) {

@@ -12,9 +12,9 @@ import (
 // itself leaves it enough time. A slow consumer gets another message only if the stop waits for
 // another client anyway, and if it should finish the message well before the deadline.
 //
-// A consumer that has been quick may have just begun a long job. So when only quick work seems to be
-// left, all deliveries pause until that work is finished. If a job outlasts the pause, its consumer
-// counts as slow, and the others go on.
+// A consumer that has been quick may have just begun a long job. So when only quick work seems to
+// be left, all deliveries pause until that work is finished. If a job outlasts the pause, its
+// consumer counts as slow, and the others go on.
 type Grace struct {
 	m        *Manager
 	deadline time.Duration // monotonic

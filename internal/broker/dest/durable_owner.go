@@ -116,8 +116,8 @@ func (s *Durable) keeps(topic message.Destination) bool {
 		s.Dest.r.hooks.Sharing.WantedElsewhere(s, topic)
 }
 
-// HasNoReader reports whether no member of a shared subscription may read a topic any more. The last
-// member that could has left, or has lost the permission.
+// HasNoReader reports whether no member of a shared subscription may read a topic any more. The
+// last member that could has left, or has lost the permission.
 func (s *Durable) HasNoReader(topic message.Destination) bool {
 	return s.IsShared() && !s.keeps(topic)
 }

@@ -31,7 +31,9 @@ func (d *Destination) RecoveryBytes() int64 {
 
 // KeepsForRecovery reports whether the topic keeps a message for retroactive consumers, in memory
 // or in the store.
-func (d *Destination) KeepsForRecovery() bool { return d.RecoveryBytes() > 0 || d.Retained() != nil }
+func (d *Destination) KeepsForRecovery() bool {
+	return d.RecoveryBytes() > 0 || d.Retained() != nil
+}
 
 // keepForRecovery applies the topic's subscriptionRecoveryPolicy and the message's retain flag. It
 // returns the message to publish, which has no such flag.

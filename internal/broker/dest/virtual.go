@@ -252,8 +252,8 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 }
 
 // Selects reports whether a queue or a subscriber would get a message that is sent to d now. A
-// subscriber on another broker counts if it is known to select the message. With trustsBridges, each
-// bridge counts unless it knows that nobody on or behind its peer selects the message.
+// subscriber on another broker counts if it is known to select the message. With trustsBridges,
+// each bridge counts unless it knows that nobody on or behind its peer selects the message.
 func (d *Destination) Selects(m *message.Message, trustsBridges bool) bool {
 	r := d.r
 	copies := []virtual.Target{{To: d.Name}}

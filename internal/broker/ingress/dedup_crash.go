@@ -69,10 +69,11 @@ func (in *Ingress) expectResends(s *Send) {
 }
 
 // RecordCleanStop deletes the record, because each client has had an answer for each send that was
-// executed. The record stays if the clients of an earlier crash may not have returned yet.
+// executed. The record stays if the clients of an earlier crash may not have returned yet, and
+// if a full disk has kept sends from being stored.
 func (in *Ingress) RecordCleanStop() {
 	awaitsClients := in.crashes.settled != nil && in.rt.Mono()-in.rt.Started < ReturnTime
-	if in.crashes.record != recordAbsent && !awaitsClients {
+	if in.crashes.record != recordAbsent && !awaitsClients && !in.journal.Holding() {
 		in.journal.PutMeta(MetaResendsExpected, nil)
 	}
 }

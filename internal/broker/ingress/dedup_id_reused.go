@@ -72,8 +72,9 @@ func (s *Send) mayRefuseReuse() bool {
 	return s.commitIDs != nil || s.tx != nil || (s.Conn != nil && !unconfirmed(s.header))
 }
 
-// checkReuseSpace returns an error for a send with a reused id whose dead letter would find no spare
-// space. The send must not wait instead, because a producer with a constant id would never go on.
+// checkReuseSpace returns an error for a send with a reused id whose dead letter would find no
+// spare space. The send must not wait instead, because a producer with a constant id would never go
+// on.
 func (in *Ingress) checkReuseSpace(s *Send) error {
 	d := in.idsAt(s)
 	if d == nil || d.Policy.ReusedIDs == policy.KeepAllReusedIDs ||
@@ -83,7 +84,8 @@ func (in *Ingress) checkReuseSpace(s *Send) error {
 	isAmongFirst := in.continueReuses(d).kept < firstReuses
 	for _, member := range s.Name.Split() {
 		from := in.dests.Find(member)
-		if from == nil || in.hasSpareSpace(dest.DeadLetter{From: from, Message: s.Message}, isAmongFirst) {
+		letter := dest.DeadLetter{From: from, Message: s.Message}
+		if from == nil || in.hasSpareSpace(letter, isAmongFirst) {
 			return nil
 		}
 	}
@@ -94,8 +96,8 @@ func (in *Ingress) checkReuseSpace(s *Send) error {
 		" an id of its own", d.Policy.DuplicateIDProperty, d.Name, message.IDReused)
 }
 
-// CheckReuses returns the error with which a commit or a prepare must fail, because one of its sends
-// has a reused id and its dead letter would find no spare space. Call ExemptRetries first.
+// CheckReuses returns the error with which a commit or a prepare must fail, because one of its
+// sends has a reused id and its dead letter would find no spare space. Call ExemptRetries first.
 func (in *Ingress) CheckReuses(sends []*Send) error {
 	for _, s := range sends {
 		if s.identity.isSet && s.note() == reusesID {

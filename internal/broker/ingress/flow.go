@@ -360,9 +360,10 @@ func (in *Ingress) checkMessageSize(d *dest.Destination, s *Send) error {
 	if limit == 0 || size <= limit || !s.stores(d) {
 		return nil
 	}
-	return s.tooLarge(message.Errorf(message.Limit, "the message has %s, but the database accepts %s in"+
-		" one transaction (%s): send smaller messages, or raise max_binlog_cache_size or"+
-		" group_replication_transaction_size_limit and restart the broker",
+	return s.tooLarge(message.Errorf(message.Limit,
+		"the message has %s, but the database accepts %s in"+
+			" one transaction (%s): send smaller messages, or raise max_binlog_cache_size or"+
+			" group_replication_transaction_size_limit and restart the broker",
 		plural.Bytes(size), plural.Bytes(limit), message.StoreFull))
 }
 

@@ -128,8 +128,8 @@ func (in *Ingress) Shortage(d *dest.Destination,
 }
 
 // warnIfScheduled counts a message that asks for scheduled delivery and does not get it, and logs
-// the first one of each destination. A broker without schedulerSupport="true" leaves peers' messages
-// to the broker that took them from their producer.
+// the first one of each destination. A broker without schedulerSupport="true" leaves peers'
+// messages to the broker that took them from their producer.
 func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
 	if s.internal || !HasSchedule(s.Message) {
 		return

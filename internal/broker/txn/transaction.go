@@ -253,7 +253,8 @@ func (tx *Tx) commit(done func(error)) {
 	if tx.awaitSends(retry) {
 		return
 	}
-	if tx.checkReusedIDs(); tx.failure != nil {
+	tx.checkReusedIDs()
+	if tx.failure != nil {
 		tx.rollback()
 		done(tx.rollbackOnlyError())
 		return

@@ -321,7 +321,8 @@ func (tx *Tx) prepare(done func(vote int32, err error)) {
 	if tx.awaitSends(retry) {
 		return
 	}
-	if tx.checkReusedIDs(); tx.failure != nil {
+	tx.checkReusedIDs()
+	if tx.failure != nil {
 		tx.rollback()
 		done(0, tx.rollbackOnlyError())
 		return

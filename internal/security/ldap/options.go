@@ -17,8 +17,8 @@ type server struct {
 	host, port string
 	tls        bool
 	root       string // the DN in the URL's path, to which the search bases are relative
-	// domain is set if the URL has no host, and its root ends in dc components. As in Java, the servers
-	// are then those of the domain's SRV records, and host is used only if there are none.
+	// domain is set if the URL has no host, and its root ends in dc components. As in Java, the
+	// servers are then those of the domain's SRV records, and host is used only if there are none.
 	domain string
 }
 

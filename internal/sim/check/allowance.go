@@ -37,7 +37,7 @@ const (
 	MarkedAhead      Allowance = "flagged: a broker crashed when it was about to dispatch"
 	MarkedOnALink    Allowance = "flagged: a link ended before the peer had confirmed it"
 	MarkedInDoubt    Allowance = "flagged: it was in doubt after a broker had ended"
-	MarkedAsResend   Allowance = "flagged: it followed a failover, and a broker had crashed or was away"
+	MarkedAsResend   Allowance = "flagged: it followed a failover, and a broker crashed or was away"
 	MarkedAfterMove  Allowance = "flagged: its subscriber moved, or may have moved, during a fault"
 	AgeForgotten     Allowance = "older than the subscription: a restart hid its age"
 	AgeImprecise     Allowance = "older than the subscription: by less than the clocks can tell"

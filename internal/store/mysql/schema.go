@@ -83,15 +83,18 @@ func (c *connection) WriteLimit(ctx context.Context) (limit int64, err error) {
 	if values["log_bin"] != "ON" {
 		return 0, err
 	}
-	for _, name := range []string{"max_binlog_cache_size", "group_replication_transaction_size_limit"} {
+	names := []string{"max_binlog_cache_size", "group_replication_transaction_size_limit"}
+	for _, name := range names {
 		// The default of the first limit is beyond an int64, and 0 turns the second off.
 		if n, err := strconv.ParseInt(values[name], 10, 64); err == nil && n > 0 {
 			limit = min(n, cmp.Or(limit, n))
 		}
 	}
-	logsStatements := values["binlog_format"] != "ROW" || values["binlog_annotate_row_events"] == "ON" ||
+	logsStatements := values["binlog_format"] != "ROW" ||
+		values["binlog_annotate_row_events"] == "ON" ||
 		values["binlog_rows_query_log_events"] == "ON"
-	if logsStatements { // beside its row, a body is then in a statement, where each byte may be escaped
+	if logsStatements {
+		// Beside its row, a body is then in a statement, where each byte may be escaped.
 		limit /= 3
 	}
 	return limit, err

@@ -11,8 +11,8 @@ import (
 	"strconv"
 )
 
-// A MySQL server may limit the size of a transaction, and counts each deleted body too. A write that
-// it refuses is done in parts, and still takes effect whole or not at all:
+// A MySQL server may limit the size of a transaction, and counts each deleted body too. A write
+// that it refuses is done in parts, and still takes effect whole or not at all:
 //
 //  1. Each part is stored as a StagedEntry. The parts mean nothing yet.
 //  2. The entry progressName is written. The write has now taken effect.
@@ -59,7 +59,9 @@ func (s *Store) readLimit() error {
 // maxMessageBytes returns the size of the largest message that fits into a transaction, or 0.
 func (s *Store) maxMessageBytes() int64 { return s.limitBytes.Load() / 10 * 9 }
 
-func (s *Store) maxPartBytes() int64 { return min(partBytes, cmp.Or(s.limitBytes.Load()/4, partBytes)) }
+func (s *Store) maxPartBytes() int64 {
+	return min(partBytes, cmp.Or(s.limitBytes.Load()/4, partBytes))
+}
 
 // writeInParts runs a transaction that the server has refused for its size.
 func (s *Store) writeInParts(t *Transaction, mayRefuse bool) error {
@@ -230,7 +232,9 @@ func (s *Store) commitProgress(t *Transaction, p progress) error {
 	return s.commit(t, false)
 }
 
-func stagedKey(name string) entryKey { return entryKey{kind: StagedEntry, name: stagedPrefix + name} }
+func stagedKey(name string) entryKey {
+	return entryKey{kind: StagedEntry, name: stagedPrefix + name}
+}
 
 func (s *Store) readStaged(name string) ([]byte, error) {
 	values, err := read(&s.reader, func(ctx context.Context, conn Conn, last int64) ([][]byte, error) {
@@ -270,7 +274,8 @@ func (s *Store) finishParts() error {
 	return s.deleteStaged()
 }
 
-// deleteStaged deletes all staged entries. Each takes a transaction, because each has a part's size.
+// deleteStaged deletes all staged entries. Each takes a transaction, because each has a part's
+// size.
 func (s *Store) deleteStaged() error {
 	staged, err := read(&s.reader,
 		func(ctx context.Context, conn Conn, last int64) ([]EntrySize, error) {

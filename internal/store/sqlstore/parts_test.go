@@ -121,7 +121,8 @@ func TestAStagedPartOfVersion1IsRunUnlessAnotherReleaseHasWrittenSince(t *testin
 		o := db.options()
 		o.TablePrefix = fmt.Sprintf("w%d_", writesSince)
 		b := open(t, o)
-		b.apply(header(queueID, message.Queue), put(queueID, 1, 9), put(queueID, 2, 9), put(queueID, 3, 9))
+		b.apply(header(queueID, message.Queue), put(queueID, 1, 9), put(queueID, 2, 9),
+			put(queueID, 3, 9))
 		_ = b.Close() // it never fails
 		commits := db.number("SELECT commits FROM "+o.TablePrefix+"hopwire_state") - int64(writesSince)
 		progress := fmt.Appendf(nil, `{"next":0,"parts":1,"commits":%d}`, commits)

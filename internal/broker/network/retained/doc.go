@@ -33,9 +33,10 @@
 // own store. The hub remembers which spokes store an entry, and sends them the new version, without
 // the message, when the entry is replaced.
 //
-// A broker's own message is paged out only when it has no copy of another's left (paging.go). An evicted copy keeps
-// its version, and is fetched again on demand (copies.go). So an entry has a message, is evicted,
-// or is a tombstone, and only a tombstone tells a peer that there is no message.
+// A broker's own message is paged out only when it has no copy of another's left (paging.go). An
+// evicted copy keeps its version, and is fetched again on demand (copies.go). So an entry has a
+// message, is evicted, or is a tombstone, and only a tombstone tells a peer that there is no
+// message.
 //
 // A new link starts from nothing: the spoke asks again, and a hub gets the version of each entry,
 // in a scan of the table, and requests the messages that it lacks (exchange.go). The commands form
