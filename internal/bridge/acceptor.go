@@ -153,6 +153,9 @@ func (m *Manager) Accepted() []*Acceptor { return slices.Clone(m.accepted) }
 // Detail returns an error text that supplements the reason code of Explain. It may be empty.
 func (a *Acceptor) Detail(d message.Destination) advice.Advice { return a.session.Detail(d) }
 
+// NearestTooFar is that of the session.
+func (a *Acceptor) NearestTooFar(d message.Destination) int { return a.session.NearestTooFar(d) }
+
 // Limits on the remembered Away bridges. The age is for peers that are not in the table of peers.
 const (
 	maxAway    = 2000

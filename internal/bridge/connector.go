@@ -30,6 +30,7 @@ type Connector struct {
 	headStart time.Duration
 	began     time.Duration
 	redundant message.Reason   // why the last link was redundant, or ""
+	reached   string           // the name of the broker to which the last link led
 	retired   func()           // set by Retire; called after the removal
 	lastPeer  message.BrokerID // the peer of the last link
 	lastRun   int64            // its Hello.HopwireRun
@@ -237,6 +238,7 @@ func (c *Connector) onEnd(d *dial, s *session.Session, err error) {
 		return
 	}
 	c.redundant = s.Redundant()
+	c.reached = s.Peer().Name
 	if s.WasSetUp() {
 		c.manager.dialStandbys(s)
 	}
@@ -392,6 +394,12 @@ func (c *Connector) Status() Status {
 	if c.state == Backoff {
 		s.NextTry = c.next
 	}
+	if s.LoginRefused {
+		s.LastPeerName = cmp.Or(s.LastPeerName, c.reached)
+	}
+	if c.redundant == message.SamePeer {
+		s.StandbyFor = c.reached
+	}
 	if c.session != nil {
 		s.addSession(c.session)
 	}
@@ -409,6 +417,14 @@ func (c *Connector) Explain(d message.Destination) message.Reason {
 		return why
 	}
 	return cmp.Or(c.redundant, message.BridgeDown)
+}
+
+// NearestTooFar is that of the session, or 0 while the connector has none.
+func (c *Connector) NearestTooFar(d message.Destination) int {
+	if c.session == nil {
+		return 0
+	}
+	return c.session.NearestTooFar(d)
 }
 
 // Detail returns an error text that supplements the reason code of Explain. It may be empty.

@@ -59,6 +59,7 @@ type Status struct {
 	Suspended []session.Suspended
 
 	LoginRefused bool    // Error includes a refused login
+	StandbyFor   string  // the broker to which the address leads, if another address does too
 	ClockAheadMs int64   // skew of the peer's clock; 0 if below a second or unknown
 	Traffic      Traffic // zero unless the link is compressed or limited
 

@@ -190,9 +190,18 @@ func (c *Connection) settle() bool {
 		return false
 	}
 	if !cn.Closed && !c.b.stop.evacuation.holds(c) {
-		c.b.journal.WhenAllDurable(cn.Out.Finish)
+		c.b.journal.WhenAllDurable(c.finishOutput)
 	}
 	return true
+}
+
+// finishOutput ends the output of a connection. A Hopwire peer first hears of the stop, so that it
+// does not take the end of its link for a failure.
+func (c *Connection) finishOutput() {
+	if cn := c.conn; cn.IsBridge && cn.Peer.Hopwire && !cn.Closed {
+		cn.Out.Send(&message.ShutdownInfo{})
+	}
+	c.conn.Out.Finish()
 }
 
 func (b *Broker) beginLeaving() {

@@ -89,6 +89,16 @@ func (b *builder) compareLimits(d message.Destination, entry, replaced *bean) {
 		}
 	}
 
+	const deadLetters = "deadLetterStrategy"
+	if replaced.one(deadLetters) != nil && entry.one(deadLetters) == nil && isStored {
+		b.Caution(entry.pos,
+			"the policyEntry for %.200s lacks the <%s>, which the wider entry in line %d"+
+				" sets", d, deadLetters, replaced.pos.Line).
+			So("only one entry applies, so the persistent dead letters of these destinations go to" +
+				" ActiveMQ.DLQ, and the others are dropped").
+			Fix("repeat the strategy here, or write <sharedDeadLetterStrategy/> for that default")
+	}
+
 	const pending = "pendingMessageLimitStrategy"
 	strategy := replaced.one(pending)
 	if strategy == nil || entry.one(pending) != nil || !d.IsTopic() || d.IsAdvisory() {

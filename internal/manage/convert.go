@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 )
 
 // FromBroker fills in the core's status. others are the reason counters kept outside the core.
@@ -87,7 +88,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 		Compressed: b.Traffic.Compressed, MaxBytesPerSecond: b.Traffic.MaxBytesPerSecond,
 		LinkBytes:  b.Traffic.Sent + b.Traffic.Received,
 		WireBytes:  b.Traffic.SentOnWire + b.Traffic.ReceivedOnWire,
-		Reconnects: max(0, b.Links-1), LoginRefused: b.LoginRefused}
+		Reconnects: max(0, b.Links-1), LoginRefused: b.LoginRefused, StandbyFor: b.StandbyFor}
 	if out.Peer == "" {
 		out.LastPeer, out.LastHopwire = b.LastPeerName, b.LastPeerHopwire
 	}
@@ -124,7 +125,8 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who, Member: r.Member,
-			Address: r.Address, Selector: r.Selector, Protocol: string(r.Protocol), Count: r.Count,
+			Address: r.Address, Selector: selector.AsWritten(r.Selector),
+			Protocol: string(r.Protocol), Count: r.Count,
 			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,
 			FlowControl: r.FlowControl, Working: r.Working, Group: r.Group,

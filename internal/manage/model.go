@@ -263,6 +263,8 @@ type Bridge struct {
 	LoginRefused bool `json:"loginRefused,omitempty"`
 	// RetiredPeer names a retired broker that the connector may be dialling in vain.
 	RetiredPeer string `json:"retiredPeer,omitempty"`
+	// StandbyFor names the broker to which URI leads, if the connector has another bridge to it.
+	StandbyFor string `json:"standbyFor,omitempty"`
 	// PeerIsAway means that the last peer is a Hopwire broker which has no link and can be retired.
 	// Only the broker's own findings need it.
 	PeerIsAway bool `json:"-"`
@@ -443,6 +445,8 @@ type ExplanationOfWay struct {
 	Text   string `json:"text,omitempty"` // details from the peer or this broker
 	// Advice is Text in its two parts, if Text ends with a fix.
 	Advice *Advice `json:"advice,omitempty"`
+	// ConsumerHops is the number of bridges to the nearest consumer, if a TTL is too low for it.
+	ConsumerHops int `json:"consumerHops,omitempty"`
 	// Apply says how a change of the network connector takes effect, if the fix is such a change.
 	Apply string `json:"apply,omitempty"`
 	// State, SinceMs, Error, Attempt and NextTryMs describe a bridge that is down or in BACKOFF.

@@ -228,6 +228,7 @@ var statusKeys = map[string]map[string]string{
 		"lastPeer":     "While there is no link, the name of the last peer.",
 		"lastHopwire":  "Whether that was a Hopwire broker.",
 		"loginRefused": "Whether 'error' includes a refusal of the bridge's login.",
+		"standbyFor":   "The broker to which 'uri' leads, if the connector has another bridge to it.",
 		"retiredPeer":  "A retired broker that the connector may be dialling in vain.",
 	},
 	"Demand": {

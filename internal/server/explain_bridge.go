@@ -49,13 +49,20 @@ func (mg *management) explainBridges(name message.Destination,
 		if cause.Text != "" {
 			describeWay(&out[len(out)-1], cause)
 		}
+		if reason == message.TTLConsumer {
+			out[len(out)-1].ConsumerHops = c.NearestTooFar(name)
+		}
 		if isFixedInConnector(reason) {
 			toChange[out[len(out)-1].Bridge] = *c.config
 		}
 	}
 	for _, a := range mg.b.bridgeManager.Accepted() {
 		s := a.Status()
-		add(s.Name+" of "+s.Peer.Name, a.Explain(name), a.Detail(name), s)
+		reason := a.Explain(name)
+		add(s.Name+" of "+s.Peer.Name, reason, a.Detail(name), s)
+		if reason == message.TTLConsumer {
+			out[len(out)-1].ConsumerHops = a.NearestTooFar(name)
+		}
 	}
 	for _, a := range mg.b.bridgeManager.Away() {
 		s := a.Status()

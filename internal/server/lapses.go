@@ -47,11 +47,14 @@ func (l *lapses) end(err error) {
 // master that hands over is heard until its successor is elected.
 const minMasterSilence = 500 * time.Millisecond
 
-const lastMasterText = "the last master to fail was "
-
 // followGroup counts the loss of a master that was another member. old is nil at first.
 func (l *lapses) followGroup(old, view *member.Status) {
 	l.openFile()
+	if view.Master == view.Address {
+		l.SetMaster(view.Address)
+	} else {
+		l.SetMaster("")
+	}
 	if old == nil || old.Master == view.Master || old.Master == old.Address {
 		return
 	}
@@ -59,14 +62,14 @@ func (l *lapses) followGroup(old, view *member.Status) {
 		m := &view.Members[i]
 		isSilent := m.Condition == member.Unreachable || m.Silent >= minMasterSilence
 		if m.Address == old.Master && isSilent {
-			l.Note(history.Election, "", lastMasterText+old.Master)
+			l.Note(history.Election, "", history.LastMasterText+old.Master)
 		}
 	}
 }
 
 // noteOwnLoss counts the loss of this member's role as master, which no operator has asked for.
 func (l *lapses) noteOwnLoss(c *config.Broker, why string) {
-	l.Note(history.Election, "", lastMasterText+c.Persistence.Replication.Address+" ("+why+")")
+	l.Note(history.Election, "", history.LastMasterText+c.Persistence.Replication.Address+" ("+why+")")
 }
 
 // followBridge counts the end of a running bridge, unless one side has stopped it.

@@ -32,6 +32,10 @@ type staged struct {
 	// The finding must name one of the culprits, and have one of the reasons if any is given.
 	culprits []string
 	reasons  string
+	// Its fix must contain advises, and no fix may contain neverAdvises. It must count at least counts
+	// messages.
+	advises, neverAdvises string
+	counts                int64
 	// victim is the flow that is sure to suffer, or nil.
 	victim *flow
 	// mayBeIntended means that a notice is enough, and isOnlyNotice that nothing more is right.
@@ -90,6 +94,17 @@ var standingFaults = []standingFault{
 	{"producer without permission", nil, missingPermission("app", "write")},
 	{"bridge that may not write", nil, missingPermission("bridge", "write")},
 	{"bridge that may not read", nil, missingPermission("bridge", "read")},
+	{"misspelled queue", nil, misspelledQueue},
+	{"misspelled virtual topic", nil, misspelledVirtualTopic},
+	{"missing commit", nil, missingCommit},
+	{"prepared branch", nil, preparedBranch},
+	{"slow worker beside expiry", nil, slowWorkerBesideExpiry},
+	{"poison under a moving worker", []string{"pair", "full", "mesh"}, poisonUnderAMovingWorker},
+	{"hung owner of groups", nil, hungOwnerOfGroups},
+	{"wrong address", []string{"full"}, wrongAddress},
+	{"changed password", nil, changedPassword},
+	{"clean restarts", nil, cleanRestarts},
+	{"rejecting worker", nil, rejectingWorker},
 }
 
 func brokerFault(begin, end string) func(*plan) staged {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,6 +24,7 @@ type plannedBroker struct {
 	policy     string // the <destinationPolicy>
 	elements   string // further children of <broker>
 	links      []plannedLink
+	password   string // of its network connectors; "" is "secret"
 }
 
 // plannedLink is a network connector.
@@ -31,14 +33,16 @@ type plannedLink struct {
 	duplex     bool
 	attributes string
 	lists      string
+	alsoDials  string // a further address
 }
 
 func (b *plannedBroker) xml(name string) string {
 	var connectors strings.Builder
 	for _, l := range b.links {
-		fmt.Fprintf(&connectors, `<networkConnector name="to-%s" uri="static:(tcp://%[1]s:61616)"`+
-			` duplex="%v" userName="bridge" password="secret" %s>%s</networkConnector>`, l.to, l.duplex,
-			l.attributes, l.lists)
+		addresses := strings.TrimSuffix("tcp://"+l.to+":61616,"+l.alsoDials, ",")
+		fmt.Fprintf(&connectors, `<networkConnector name="to-%s" uri="static:(%s)" duplex="%v"`+
+			` userName="bridge" password="%s" %s>%s</networkConnector>`, l.to, addresses, l.duplex,
+			cmp.Or(b.password, "secret"), l.attributes, l.lists)
 	}
 	return fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="%s"`+
 		` dataDirectory="/data" %s>%s%s<networkConnectors>%s</networkConnectors><transportConnectors>`+

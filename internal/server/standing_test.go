@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -45,6 +46,8 @@ type standingRun struct {
 	plan      *plan // the one in effect
 	isInFiles bool  // see staged
 	phase     int   // numbers the producers
+	// beforeJudging, if not nil, runs between the traffic under the fault and the judgement.
+	beforeJudging func()
 }
 
 func newStandingRun(t *testing.T, seed int) *standingRun {
@@ -73,7 +76,11 @@ func (r *standingRun) run(fault standingFault) {
 	if s.act != nil {
 		end = s.act(r)
 	}
-	r.judge(&s, r.sendAndFindHarm(&s))
+	isHarmed := r.sendAndFindHarm(&s)
+	if r.beforeJudging != nil {
+		r.beforeJudging()
+	}
+	r.followFix(r.judge(&s, isHarmed))
 
 	end()
 	r.play(s.end)
@@ -130,7 +137,7 @@ func (r *standingRun) sendAndFindHarm(s *staged) (isHarmed bool) {
 	sent := r.sendFor(r.plan, standingTime)
 	for i := range r.plan.flows {
 		f := &r.plan.flows[i]
-		misses := slices.Contains(r.running(), f.from) && received(f)-before[i] < sent/2
+		misses := slices.Contains(r.running(), f.from) && received(f)-before[i] < sent*3/4
 		if f == s.victim && !misses {
 			r.t.Errorf("the fault has not kept the messages of %s from their consumer", f.destination)
 		}
@@ -167,7 +174,8 @@ func (r *standingRun) expectNoWarning(when string) {
 	}
 }
 
-func (r *standingRun) judge(s *staged, isHarmed bool) {
+// judge returns the findings of all brokers together.
+func (r *standingRun) judge(s *staged, isHarmed bool) *operate.ByCause {
 	alone, together := r.views()
 	r.t.Logf("all brokers together:%s", describeFindings(together))
 	needsFinding := isHarmed || s.isUnseen
@@ -188,6 +196,7 @@ func (r *standingRun) judge(s *staged, isHarmed bool) {
 			r.t.Errorf("hopwire explain %s has the cause %+v", f.destination, cause)
 		}
 	}
+	return together
 }
 
 // complaints lists the rules that the merged findings break.
@@ -206,6 +215,15 @@ func (s *staged) complaints(merged *operate.ByCause, needsFinding bool) (all []s
 		if isSerious && !isRight && !isWithheld(f) {
 			all = append(all, fmt.Sprintf("%q does not name %v %s", f.Text, s.culprits, s.reasons))
 		}
+		if isSerious && isRight && !strings.Contains(f.Fix, s.advises) {
+			all = append(all, fmt.Sprintf("the fix %q does not mention %q", f.Fix, s.advises))
+		}
+		if isSerious && isRight && messagesIn(f.Text) < s.counts {
+			all = append(all, fmt.Sprintf("%q counts less than %d messages", f.Text, s.counts))
+		}
+		if s.neverAdvises != "" && strings.Contains(f.Fix, s.neverAdvises) {
+			all = append(all, fmt.Sprintf("the fix %q cannot help", f.Fix))
+		}
 		for _, command := range commandsIn(f.Fix) {
 			if err := CheckSyntax(command); err != nil {
 				all = append(all, fmt.Sprintf("the command %q does not run: %v", command, err))
@@ -219,6 +237,17 @@ func (s *staged) complaints(merged *operate.ByCause, needsFinding bool) (all []s
 		all = append(all, "no finding names the fault")
 	}
 	return all
+}
+
+var countPattern = regexp.MustCompile(`(\d+) (?:more )?message`)
+
+// messagesIn adds up the numbers of messages in a text.
+func messagesIn(text string) (sum int64) {
+	for _, match := range countPattern.FindAllStringSubmatch(text, -1) {
+		n, _ := strconv.ParseInt(match[1], 10, 64)
+		sum += n
+	}
+	return sum
 }
 
 // needsBroker reports whether a command acts on one broker, and does not say which.

@@ -49,16 +49,31 @@ func (l *Ledger) committed(tx *Transaction) {
 }
 
 // Begin opens a transaction for the following sends and acknowledgements.
-func (c *Client) Begin() {
+func (c *Client) Begin() { c.begin(c.w.txManager != nil) }
+
+// BeginBranch is Begin for an XA branch that no transaction manager will complete.
+func (c *Client) BeginBranch() { c.begin(true) }
+
+// Prepare prepares such a branch, which stays so until Rollback.
+func (c *Client) Prepare() {
+	if c.node != nil && c.tx != nil {
+		c.send(&message.TransactionInfo{Connection: c.id, ID: c.tx.id, Type: message.End})
+		c.send(&message.TransactionInfo{Connection: c.id, ID: c.tx.id, Type: message.Prepare})
+	}
+}
+
+func (c *Client) begin(isXA bool) {
 	if c.node == nil || c.tx != nil {
 		return
 	}
 	c.numbers++
 	tx := &Transaction{Outcome: Uncommitted,
 		id: message.TransactionID{Connection: c.id, Value: c.numbers}}
-	if m := c.w.txManager; m != nil {
+	if isXA {
 		tx.id = message.TransactionID{XA: true, FormatID: 1,
 			Global: fmt.Sprintf("%s/%d/%d", c.id, c.commands, c.numbers)}
+	}
+	if m := c.w.txManager; m != nil {
 		m.busy[tx.id] = c
 	}
 	c.tx = tx

@@ -155,7 +155,8 @@
 //	    [group=g] [groupSeq=-1] [expires=5s] [begin|commit|rollback] [as P1] [failover] [user=u]
 //	    [password=p] [newProducer] [anonymous] [noTimestamp]
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
-//	    With begin, the transaction stays open until a later send commits it.
+//	    With begin, the transaction stays open until a later send commits it. With prepare, it
+//	    is an XA branch that stays prepared until a later send rolls it back.
 //	    groups=30 sends to that many groups in turn. newProducer first replaces the producer.
 //	    An anonymous application has no client id of its own. sub and converse take that option too.
 //	    type is the JMSType, and any unknown option becomes a property.

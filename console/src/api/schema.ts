@@ -771,6 +771,7 @@ export interface Bridge {
   retiredPeer?: string;
   silentMs?: number;
   sinceMs: number;
+  standbyFor?: string;
   state: string;
   unseen?: string;
   uri: string;
@@ -1067,6 +1068,7 @@ export interface ExplanationOfWay {
   attempt?: number;
   bridge: string;
   connector?: string;
+  consumerHops?: number;
   error?: string;
   loginRefused?: boolean;
   nextTryMs?: number;

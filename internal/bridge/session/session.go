@@ -608,9 +608,8 @@ func (s *Session) endIfRedundant() bool {
 	case existing >= 0:
 		s.redundant = message.SamePeer
 		s.counters.Add(s.redundant)
-		s.Fail(message.IllegalState, "a network connector with this name is already connected to"+
-			" that broker, at %s (%s), so this one is on standby; to get two bridges, give the"+
-			" connectors different names",
+		s.Fail(message.IllegalState, "this address leads to broker %s, to which a network connector with"+
+			" this name is already connected at %s (%s), so this one is on standby", s.peer.Name,
 			s.group.sessions[existing].hello.Remote, s.redundant)
 	}
 	return s.redundant != ""

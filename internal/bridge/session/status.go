@@ -267,7 +267,7 @@ func (s *Session) Explain(d message.Destination) message.Reason {
 			return x.notChosenReason()
 		}
 	}
-	if s.nearestTooFar(d) > 0 {
+	if s.NearestTooFar(d) > 0 {
 		return message.TTLConsumer
 	}
 	if s.degraded != "" {
@@ -276,9 +276,9 @@ func (s *Session) Explain(d message.Destination) message.Reason {
 	return message.NoDemand
 }
 
-// nearestTooFar returns the distance of the nearest consumer of d that only a higher TTL would
+// NearestTooFar returns the distance of the nearest consumer of d that only a higher TTL would
 // reach, or 0. In a mesh, a bridge also sees the consumers that another one serves directly.
-func (s *Session) nearestTooFar(d message.Destination) int {
+func (s *Session) NearestTooFar(d message.Destination) int {
 	if s.table.NearestTooFar(d) == 0 {
 		return 0
 	}
@@ -309,7 +309,7 @@ func (s *Session) Detail(d message.Destination) advice.Advice {
 			return advice.Advice{Text: x.refusal.text}
 		}
 	}
-	if hops := s.nearestTooFar(d); hops > 0 {
+	if hops := s.NearestTooFar(d); hops > 0 {
 		return s.ttlAdvice(hops)
 	}
 	return advice.Advice{Text: s.degraded}

@@ -2,9 +2,11 @@ package consumer
 
 import (
 	"strings"
+	"time"
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
@@ -172,6 +174,17 @@ func Consumes(a *message.MessageAck) bool {
 	return a.Type != message.DeliveredAck && a.Type != message.RedeliveredAck
 }
 
+// checkClock counts a failure if the client has discarded as expired a message that is still valid.
+func (c *Consumer) checkClock(d *dest.Destination, m *message.Message) {
+	const minSkew = 5 * time.Second
+	if left := time.Duration(m.Expiration-c.m.rt.Wall()) * time.Millisecond; left >= minSkew {
+		c.conn.Fail(failure.Failure{Reason: message.ClockSkew, Dest: d.Name,
+			Summary: "a consumer discards messages that have not expired",
+			Text:    "its clock is at least " + left.Round(time.Second).String() + " ahead",
+			Fix:     "synchronise the clock of that client's machine with the broker's"})
+	}
+}
+
 func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	switch a.Type {
 	case message.DeliveredAck:
@@ -194,6 +207,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	case message.ExpiredAck:
 		c.window.Take(r, func(x *delivery) {
 			if d := c.settle(x); d != nil {
+				c.checkClock(d, x.Ref.Message)
 				d.Expire(x.Ref)
 			}
 		})

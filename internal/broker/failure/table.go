@@ -60,7 +60,10 @@ func keyOf(f *Failure) key {
 	switch f.Reason {
 	case message.LinkStolen, message.SessionNotKept:
 		k.id = f.Client.ID
-	case message.Returned, message.Poisoned, message.Uncommitted, message.Expired,
+	case message.Poisoned: // a worker that fails may return on any host
+		k.host = ""
+		k.dest = f.Dest
+	case message.Returned, message.Uncommitted, message.Expired,
 		message.PendingLimit, message.NotScheduled, message.WrongTime, message.IDReused,
 		message.SelectorNoMatch:
 		k.dest = f.Dest

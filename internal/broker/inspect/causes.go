@@ -83,6 +83,18 @@ func (x *explainer) addUncommitted(u txn.Uncommitted) *ExplainRow {
 	return row
 }
 
+// preparedHint says that prepared XA branches have sent messages to a destination.
+func (x *explainer) preparedHint(name message.Destination) []advice.Advice {
+	branches, oldest := x.Transactions.PreparedSendersTo(name)
+	if branches == 0 || oldest < maxWait {
+		return nil
+	}
+	return []advice.Advice{{Text: plural.Of(branches, "prepared XA transaction") +
+		plural.Form(branches, " withholds", " withhold") + " messages for this destination, for up to " +
+		Roughly(oldest),
+		Fix: "start the transaction manager, which completes them; hopwire transactions lists them"}}
+}
+
 // terms are the words of one protocol for what advice refers to.
 type terms struct{ prefetchOfOne, acknowledge, commit string }
 

@@ -285,6 +285,7 @@ func (x *explainer) answer() {
 	}
 	out.Hints = append(x.similarWithConsumers(x.named), x.oneHopHint(x.named)...)
 	out.Hints = append(out.Hints, x.movedSubscriberHints(x.named)...)
+	out.Hints = append(out.Hints, x.preparedHint(x.named.Name)...)
 	out.Hints = append(out.Hints, x.failureHints(x.named.Name)...)
 	x.explainJobs(out, x.id, x.fix)
 	slices.SortFunc(out.Rows, compareRows)

@@ -1,10 +1,13 @@
 package inspect
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
@@ -16,6 +19,8 @@ import (
 const (
 	// A series of losses is steady from minLosses messages and maxWait on.
 	minLosses = 3
+	// Beside consumers that work, the losses must be this share of all messages.
+	minLossPercent = 20
 	// It has ended after three of its usual pauses, within these bounds. The lower one spans several
 	// scans for expired messages.
 	minLossPause = 2 * time.Minute
@@ -75,28 +80,40 @@ func (x *explainer) addSkew(k *ingress.Skew) *ExplainRow {
 	return row
 }
 
-// expiryUnread finds a queue whose messages keep expiring while none is taken.
-func (j *judge) expiryUnread(d *dest.Destination) verdict {
-	if d.Counts.Expired < minLosses || !d.IsPlainQueue() || d.Durable != nil {
+// steadyExpiry finds a queue or a subscription that keeps losing a large part of its messages to
+// expiry.
+func (j *judge) steadyExpiry(d *dest.Destination) verdict {
+	if d.Counts.Expired < minLosses || !isMeantToBeRead(d) || j.hasSkewedConsumer(d) {
 		return verdict{}
 	}
-	// In these queues messages are meant to wait, and to expire meanwhile.
-	if d.Queue.Suspended() || IsDeadLetterQueue(d.Name) || isSessionQueue(d.Name) {
-		return verdict{}
+	var expired, taken series
+	for _, x := range d.Traffic.AppendDepartures(nil) {
+		switch x.How {
+		case traffic.Expired:
+			expired.add(x)
+		case traffic.Consumed, traffic.Forwarded:
+			taken.add(x)
+		}
 	}
-	expired, isSteady := j.onlyExit(d, traffic.Expired)
-	if !isSteady {
+	isRead := taken.count > 0 && j.now-taken.last <= expired.maxIdleGap()
+	lately, takenLately := d.Traffic.RecentLosses()
+	isLargePart := lately >= minLosses && lately*100 >= (lately+takenLately)*minLossPercent
+	if !expired.goesOn(j.now) || (isRead && !isLargePart) {
 		return verdict{}
 	}
 	return verdict{severity: Warning, reason: message.Expired, count: expired.count,
 		describe: func(x *explainer, v verdict) *ExplainRow {
-			row := x.row(message.Expired, "")
+			row := x.row(message.Expired, x.durableLabel())
 			row.Count = v.count
 			row.Remark = "the last one " + Roughly(x.now-expired.last) + " ago"
 			row.Remedy = "raise their time to live, or find out why no consumer takes them"
-			if len(d.Queue.Cursors()) == 0 {
+			switch {
+			case len(d.Queue.Cursors()) == 0:
 				row.Remark += ", and the queue has no consumer"
 				row.Remedy = "connect a consumer, or stop the producer"
+			case isRead:
+				row.Remark += fmt.Sprintf(", and lately %d of %d messages", lately, lately+takenLately)
+				row.Remedy = "add consumers or speed them up, or raise the time to live"
 			}
 			row.Remedy += "; while messages wait, hopwire explain " +
 				advice.Argument(ShortName(d.Name)) + " says what keeps them"
@@ -104,18 +121,19 @@ func (j *judge) expiryUnread(d *dest.Destination) verdict {
 		}}
 }
 
-// onlyExit returns the messages that have left a queue in one way, and reports whether they keep
-// doing so while none is consumed or forwarded.
-func (j *judge) onlyExit(d *dest.Destination, how traffic.How) (lost series, isSteady bool) {
-	var taken series
-	for _, x := range d.Traffic.AppendDepartures(nil) {
-		switch x.How {
-		case how:
-			lost.add(x)
-		case traffic.Consumed, traffic.Forwarded:
-			taken.add(x)
-		}
+// isMeantToBeRead reports whether a destination's messages should be consumed now. In the others,
+// messages are meant to wait, and to expire meanwhile.
+func isMeantToBeRead(d *dest.Destination) bool {
+	if sub := d.Durable; sub != nil {
+		return !sub.IsOffline() && !sub.Key.IsProxy()
 	}
-	isRead := taken.count > 0 && j.now-taken.last <= lost.maxIdleGap()
-	return lost, !isRead && lost.goesOn(j.now)
+	return d.IsPlainQueue() && !d.Queue.Suspended() && !IsDeadLetterQueue(d.Name) &&
+		!isSessionQueue(d.Name)
+}
+
+// hasSkewedConsumer reports whether a consumer keeps discarding messages that have not expired.
+func (j *judge) hasSkewedConsumer(d *dest.Destination) bool {
+	return slices.ContainsFunc(j.repeatingAt(d.Name), func(s *failure.Series) bool {
+		return s.Reason == message.ClockSkew
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
@@ -329,7 +330,13 @@ func (x *explainer) judgeConsumers() {
 			row.Remark = "it has acknowledged nothing for " + Roughly(p.Silence)
 			if mayNotBeStarted(row.consumer) {
 				row.Remedy += "; it has never acknowledged one, so first check that the application calls" +
-					" Connection.start()"
+					" Connection.start(), and Session.commit() if its session is transacted"
+			}
+			// Without heart-beats, the broker cannot notice that such a client's machine has gone.
+			if row.Protocol == conn.STOMP {
+				command := "hopwire disconnect " + advice.Argument(row.consumer.Conn().ClientID)
+				row.Remedy += "; if the client has vanished, " + command + " frees its messages"
+				row.Commands = append(row.Commands, command)
 			}
 		case row.Reason == message.InFlight &&
 			row.consumer.PassedOver(queueOf(row.consumer, x.named)) > 0:

@@ -144,6 +144,8 @@ func (in *Inspector) difference(consumed, sent *dest.Destination) string {
 		}
 		return "a virtual topic is a topic, by default VirtualTopic.NAME, and fills the queues" +
 			" Consumer.APPLICATION.VirtualTopic.NAME"
+	case isConsumerQueue && sent.IsVirtual() && isTypo(rest, b.Name):
+		return "the name of the virtual topic is spelled differently"
 	case feeds:
 		return "" // its messages have somewhere to go
 	case a.Name == b.Name:
@@ -246,7 +248,8 @@ func (j *judge) meantInstead(d *dest.Destination) *dest.Destination {
 		}
 	}
 	for _, other := range j.unconsumed.first {
-		if isTypo(d.Name.Name, other.Name.Name) && isUnconsumed(other) && j.difference(d, other) != "" {
+		isMisspelled := isTypo(d.Name.Name, other.Name.Name) || isTypo(rest, other.Name.Name)
+		if isMisspelled && isUnconsumed(other) && j.difference(d, other) != "" {
 			return other
 		}
 	}

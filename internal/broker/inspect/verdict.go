@@ -90,7 +90,7 @@ func (j *judge) verdictOn(d *dest.Destination) verdict {
 func (j *judge) verdictOnMessages(d *dest.Destination) (worst verdict) {
 	for _, find := range [...]func(*judge, *dest.Destination) verdict{
 		(*judge).damage, (*judge).failedRead, (*judge).redeliveryLoop, (*judge).heldTooLong,
-		(*judge).stuckHeld, (*judge).skewedSender, (*judge).expiryUnread, (*judge).waitsTooLong,
+		(*judge).stuckHeld, (*judge).skewedSender, (*judge).steadyExpiry, (*judge).waitsTooLong,
 		(*judge).openTransaction, (*judge).overdueJobs, (*judge).wrongName} {
 		if v := find(j, d); v.severity > worst.severity {
 			worst = v
@@ -157,8 +157,7 @@ func loopingEntry(d *dest.Destination) *queue.Entry {
 	if e != nil && e.Retries >= loopRetries {
 		return e
 	}
-	// The count that a message has brought along is not about this queue's consumers.
-	if e == nil || e.Redelivery-e.Message.RedeliveryCounter < loopRedeliveries {
+	if e == nil || failedDeliveries(e) < loopRedeliveries {
 		return nil
 	}
 	// Each restart of a consumer counts for its whole prefetch. If it works now, none was the cause.
@@ -166,6 +165,15 @@ func loopingEntry(d *dest.Destination) *queue.Entry {
 		return nil
 	}
 	return e
+}
+
+// failedDeliveries returns how often the consumers of an entry's queue have not acknowledged it, on
+// any broker. A count that a client has sent with the message is about another queue.
+func failedDeliveries(e *queue.Entry) int32 {
+	if len(e.Message.BrokerPath) > 0 {
+		return e.Redelivery
+	}
+	return e.Redelivery - e.Message.RedeliveryCounter
 }
 
 func (j *judge) redeliveryLoop(d *dest.Destination) verdict {

@@ -57,12 +57,16 @@ const maxExits = 16
 type Record struct {
 	In, Out    Meter
 	departures []Departure
+	losses     *losses // nil before the first
 }
 
 // Left records that n messages have taken an exit.
 func (r *Record) Left(now time.Duration, e Exit, n int64) {
 	if n <= 0 {
 		return
+	}
+	if e.How.isLoss() {
+		r.noteLoss(now)
 	}
 	for i := range r.departures {
 		if d := &r.departures[i]; d.Exit == e {

@@ -115,6 +115,18 @@ func (tx *Tx) destinations() string {
 	return strings.Join(texts, ", ")
 }
 
+// PreparedSendersTo counts the prepared branches that are known to have sent to a destination, and
+// returns the age of the oldest.
+func (m *Manager) PreparedSendersTo(name message.Destination) (branches int, oldest time.Duration) {
+	for _, tx := range m.branches {
+		if tx.IsPrepared() && slices.Contains(tx.branch.sentTo, name) {
+			branches++
+			oldest = max(oldest, tx.Age())
+		}
+	}
+	return branches, oldest
+}
+
 // Withheld is a stored message that a branch of the previous run has acknowledged.
 type Withheld struct {
 	Tx  *Tx

@@ -246,7 +246,7 @@ var capacityReasons = []ReasonText{
 
 var connectionReasons = []ReasonText{
 	{LoginRefused, "a login was refused",
-		"check the user name, password and client id; the log gives the cause",
+		"correct that client's user name, password or client id; the broker's log names the client",
 		"On a bridge, the peer refused the bridge's user name or password. On a broker, the" +
 			" credentials were wrong, the client id was in use, or a peer had no broker id or this" +
 			" broker's own."},

@@ -125,7 +125,8 @@ var bridgeReasons = []ReasonText{
 		"Each of the two closes the other's link when it connects, which is logged. If a peer has" +
 			" this broker's own name, there is only a warning. The code is counted once per connection."},
 	{SamePeer, "a connector with the same name is already linked to that peer",
-		"give the connectors different names if you want two bridges",
+		"correct the address, or what its name resolves to; if you want two bridges to that broker," +
+			" give the connectors different names",
 		"The other link uses a different address. This one stands by until that link closes."},
 	{DuplexMirror, "two bridges forward in the same direction",
 		"remove one of the network connectors, or turn off duplex on the peer",

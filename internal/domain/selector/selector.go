@@ -28,6 +28,9 @@ const (
 // comparable.
 const convertPrefix = "convert_string_expressions:"
 
+// AsWritten returns a selector without the prefix that the broker adds for STOMP clients.
+func AsWritten(text string) string { return strings.TrimPrefix(text, convertPrefix) }
+
 // Tri is a truth value of three-valued logic.
 type Tri int8
 

@@ -54,8 +54,10 @@ type lapsesFile struct {
 	Version int `json:"version"`
 	// Process identifies the process that is running the broker. A clean stop clears it, so another
 	// process that finds it knows of a crash.
-	Process string  `json:"process,omitempty"`
-	Lapses  []lapse `json:"lapses"` // oldest first
+	Process string `json:"process,omitempty"`
+	// Master is the address of the member if that process is the master of its group, or "".
+	Master string  `json:"master,omitempty"`
+	Lapses []lapse `json:"lapses"` // oldest first
 }
 
 const lapsesVersion = 1
@@ -75,7 +77,8 @@ type Lapses struct {
 	mu        sync.Mutex
 	all       []lapse // oldest first
 	isUnsaved bool
-	hasFailed bool // the argument of Close
+	master    string // see SetMaster
+	hasFailed bool   // the argument of Close
 
 	path   string // "" until the file is loaded; it belongs to the goroutine
 	warned bool   // a failure to write has been logged
@@ -107,6 +110,18 @@ func (l *Lapses) Close(hasFailed bool) {
 	case <-l.ended:
 	case <-time.After(closeWait):
 	}
+}
+
+// LastMasterText and an address are the text of an Election.
+const LastMasterText = "the last master to fail was "
+
+// SetMaster records the member's address while it is the master, and otherwise "". The others count
+// an election if a master crashes, and so must that member, or each would know only some of them.
+func (l *Lapses) SetMaster(address string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isUnsaved = l.isUnsaved || l.master != address
+	l.master = address
 }
 
 // Note counts a lapse that happens now.
@@ -189,6 +204,9 @@ func (l *Lapses) load(path string) {
 	}
 	if stored.Process != "" && stored.Process != thisProcess() {
 		l.add(lapse{Kind: Crash, TimeMs: nowMs})
+		if stored.Master != "" {
+			l.add(lapse{Kind: Election, TimeMs: nowMs, Text: shorten(LastMasterText + stored.Master)})
+		}
 	}
 	for _, x := range ofThisRun {
 		l.add(x)
@@ -206,6 +224,7 @@ func (l *Lapses) save(isLast bool) {
 	content := lapsesFile{Version: lapsesVersion, Lapses: slices.Clone(l.all)}
 	if !isLast || l.hasFailed {
 		content.Process = thisProcess()
+		content.Master = l.master
 	}
 	l.isUnsaved = false
 	l.mu.Unlock()

@@ -64,6 +64,24 @@ func TestALapseIsAWarningWhileItRepeats(t *testing.T) {
 	})
 }
 
+func TestAMasterThatHasCrashedCountsTheElectionToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), LapsesFileName)
+		l := openLapses(path)
+		for range 2 { // other masters have crashed
+			l.Note(Election, "", "")
+			time.Sleep(12 * time.Second)
+		}
+		l.SetMaster("m1:1")
+		l.Close(true)
+		asOtherProcess(t, path)
+		l = openLapses(path)
+		defer l.Close(false)
+		expectLapses(t, l, "warning UNSTABLE: the group has had to elect another master 3 times in"+
+			" 24 seconds (5 a minute), last 1 second ago: the last master to fail was m1:1")
+	})
+}
+
 func TestOnlyAnUncleanEndOfAnotherProcessIsACrash(t *testing.T) {
 	for name, c := range map[string]struct {
 		hasFailed, isOtherProcess bool

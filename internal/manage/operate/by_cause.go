@@ -39,6 +39,7 @@ type MergedFinding struct {
 type causeKey struct {
 	absent                              string
 	link                                [2]string
+	login                               string // the broker whose password differs
 	part, subject, reason, subscription string
 	text                                string
 	nth                                 int // tells the findings of one broker apart
@@ -125,6 +126,8 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	}
 	isOfLink := f.WaitsFor.For == ForPeer || (f.WaitsFor.For == ForBridge && f.Part == DestinationPart)
 	switch reason := message.Reason(f.Reason); {
+	case f.loginPeer() != "":
+		return loginKey(f, a.Findings), true
 	case f.Absent != "" && !slices.Contains(a.Brokers, f.Absent):
 		return causeKey{absent: f.Absent}, true
 	case f.Absent != "" && f.Part == "bridge": // Both ends run, and each may report their link.
@@ -152,6 +155,42 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	return key, false
 }
 
+// loginPeer returns the other broker of a finding about a bridge's refused login, or "".
+func (f *Finding) loginPeer() string {
+	switch {
+	case f.Part == "bridge" && f.LoginRefused:
+		return f.Subject
+	case f.Part == "login" && f.Reason == string(message.LoginRefused) && f.WaitsFor.For == ForBridge:
+		return f.WaitsFor.Subject
+	}
+	return ""
+}
+
+// loginKey blames the end of a refused login that disagrees with more brokers than the other end,
+// as a broker does on which alone the password has been changed. Otherwise it blames their link.
+func loginKey(f *Finding, all []Finding) causeKey {
+	disagreeing := func(broker string) int {
+		others := map[string]bool{}
+		for i := range all {
+			switch g, peer := &all[i], all[i].loginPeer(); {
+			case peer != "" && g.Broker == broker:
+				others[peer] = true
+			case peer == broker:
+				others[g.Broker] = true
+			}
+		}
+		return len(others)
+	}
+	switch peer := f.loginPeer(); cmp.Compare(disagreeing(f.Broker), disagreeing(peer)) {
+	case 1:
+		return causeKey{login: f.Broker}
+	case -1:
+		return causeKey{login: peer}
+	default:
+		return linkKey(f.Broker, peer)
+	}
+}
+
 func linkKey(x, y string) causeKey { return causeKey{link: [2]string{min(x, y), max(x, y)}} }
 
 func (g *causeGroup) merge() MergedFinding {
@@ -175,6 +214,13 @@ func (g *causeGroup) merge() MergedFinding {
 	case g.key.absent != "":
 		m.blameAbsent(g)
 		return m
+	case g.key.login != "":
+		m.Brokers = []string{g.key.login}
+		m.Summary = "the logins of the bridges between " + g.key.login +
+			" and several brokers are refused"
+		m.Text = m.Summary + "; on " + first.Broker + ", for example, " + first.Text
+		m.Fix = "give the bridges' user on " + g.key.login + ", and its network connectors, the" +
+			" password that the other brokers use"
 	case g.key.link[1] != "":
 		m.Brokers = []string{first.Broker}
 	case len(m.Brokers) == 1:
@@ -261,10 +307,11 @@ func messagesByBroker(findings []Finding) (byBroker map[string]int64, total int6
 
 // waiting returns a clause about the messages and the sends that are held up, or "".
 func (g *causeGroup) waiting() string {
-	// The text of a bridge counts the messages of its own broker.
+	// The text of a bridge counts the messages of its own broker. A misspelled name has no messages.
 	heldUp := slices.DeleteFunc(slices.Clone(g.heldUp), func(f Finding) bool {
 		end := &g.ends[0]
-		return end.Part == "bridge" && end.Count > 0 && f.Broker == end.Broker && !f.isBlocked()
+		isCounted := end.Part == "bridge" && end.Count > 0 && f.Broker == end.Broker && !f.isBlocked()
+		return isCounted || f.Reason == string(message.SimilarName)
 	})
 	waiting, blocked := map[string]bool{}, map[string]bool{}
 	atLeast, noun := "", "queue"

@@ -79,10 +79,23 @@ func (c *chains) next(i int) int {
 		}
 		return -1
 	}
+	if f.awaitsBusyConsumers() {
+		if holder := first("", f.waitsForHolder); holder >= 0 {
+			return holder
+		}
+	}
 	switch w.For {
 	case ForBridge:
 		return nextOfBridge(f, w, first)
 	case ForPeer:
+		if f.Part == "bridge" && f.Reason == "" && f.Severity == manage.Notice {
+			// A bridge that only lags has the messages of the queue that waits for the peer's consumers.
+			if j := first(f.Broker, func(g *Finding) bool {
+				return g.awaitsBusyConsumers() && g.WaitsFor.Subject == w.Subject && g.Count >= f.Count
+			}); j >= 0 {
+				return j
+			}
+		}
 		if f.Reason == string(message.BridgeDown) {
 			if outage := first(w.Subject, (*Finding).isOutage); outage >= 0 || f.LoginRefused {
 				return outage
@@ -142,6 +155,21 @@ func nextOfBridge(f *Finding, w Wait, first func(string, ...func(*Finding) bool)
 		return first(w.Subject, isBridgeTo(w.Broker))
 	}
 	return first(w.Subject, (*Finding).isOutage, (*Finding).isFullLimit)
+}
+
+// awaitsBusyConsumers reports whether messages wait until consumers on other brokers take more.
+func (f *Finding) awaitsBusyConsumers() bool {
+	reason := message.Reason(f.Reason)
+	return f.Part == DestinationPart && (reason == message.RemoteBusy ||
+		reason == message.RemoteWindowFull || reason == message.GroupElsewhere)
+}
+
+// waitsForHolder reports whether the consumers that f waits for include one that, according to g,
+// holds messages without acknowledging them.
+func (f *Finding) waitsForHolder(g *Finding) bool {
+	isHeld := g.Reason == string(message.InFlight) || g.Reason == string(message.InTransaction)
+	return isHeld && g.Severity != manage.Notice && g.Broker != f.Broker && g.WaitsFor.For == "" &&
+		g.isBacklogOf(f.Subject)
 }
 
 func (f *Finding) isDenial() bool { return f.Reason == string(message.AccessDenied) }

@@ -44,6 +44,11 @@ func (v FailureView) finding(x *inspect.Failing) Finding {
 		f.Part = DestinationPart
 		f.Subject = x.Dest.String()
 	}
+	if x.Reason == message.LoginRefused && x.Peer != "" {
+		f.Text = "the bridge from " + x.Peer + " is down, because " + f.Text
+		f.Fix = "correct the login of the network connector on " + x.Peer + ", or that user on " +
+			v.Broker
+	}
 	for i := range v.OneWay {
 		if way := &v.OneWay[i]; x.Reason == message.TempGone && way.Peer == x.Peer {
 			text, _, fix := describeWay(v.Broker, way)

@@ -3,6 +3,7 @@ package operate
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/base/advice"
@@ -70,7 +71,9 @@ func clockFindings(s *manage.Status) []Finding {
 
 func bridgeFindings(s *manage.Status) (all []Finding) {
 	for i := range s.Bridges {
-		if f := bridgeFinding(s.Broker, &s.Bridges[i]); f.Severity != "" {
+		if b := &s.Bridges[i]; b.StandbyFor != "" {
+			all = append(all, standbyFinding(b, s.Bridges))
+		} else if f := bridgeFinding(s.Broker, b); f.Severity != "" {
 			all = append(all, f)
 		}
 	}
@@ -87,6 +90,25 @@ func bridgeFindings(s *manage.Status) (all []Finding) {
 		}
 	}
 	return all
+}
+
+// standbyFinding names two addresses of a connector that lead to one broker. The wrong address may
+// be the one that has connected first.
+func standbyFinding(b *manage.Bridge, all []manage.Bridge) Finding {
+	suspect, other := b.URI, "another address"
+	for i := range all {
+		switch x := &all[i]; {
+		case x.Name != b.Name || x.Peer != b.StandbyFor || x.Accepted:
+		case strings.Contains(b.URI, x.Peer) && !strings.Contains(x.URI, x.Peer):
+			suspect, other = x.URI, b.URI
+		default:
+			suspect, other = b.URI, x.URI
+		}
+	}
+	return Finding{Severity: manage.Warning, Part: "bridge", Subject: cmp.Or(b.LastPeer, b.Name),
+		Reason: string(message.SamePeer), Fix: message.SamePeer.Releases(),
+		Text: suspect + " leads to broker " + b.StandbyFor + ", as " + other + " of network connector " +
+			b.Name + " does, so one of the two bridges is on standby"}
 }
 
 // bridgeFinding has no Severity if the bridge is fine.

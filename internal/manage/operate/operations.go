@@ -194,8 +194,8 @@ type MessageRequest struct {
 	Selector string   `json:"selector,omitempty"`
 	IDs      []string `json:"ids,omitempty"`
 	Limit    int64    `json:"limit,omitempty"` // at most this many; 0 is all
-	// Force makes Move send messages to a topic even if no subscriber is known to select them, provided
-	// that a bridge leads to subscribers that may.
+	// Force makes Move send messages to a topic even if no subscriber is known to select them,
+	// provided that a bridge leads to subscribers that may.
 	Force bool `json:"force,omitempty"`
 	MessageFilter
 	Shown

@@ -226,7 +226,10 @@ func (s *Script) send(l line, n *sim.Node) error {
 		return err
 	}
 	commits, rollsBack := l.has("commit"), l.has("rollback")
-	if l.has("begin") || commits || rollsBack {
+	prepares := l.has("prepare")
+	if prepares {
+		c.BeginBranch()
+	} else if l.has("begin") || commits || rollsBack {
 		c.Begin()
 	}
 	if groups > 0 {
@@ -237,6 +240,8 @@ func (s *Script) send(l line, n *sim.Node) error {
 	switch {
 	case commits:
 		c.Commit(func(error) {})
+	case prepares:
+		c.Prepare()
 	case rollsBack:
 		c.Rollback()
 	}
