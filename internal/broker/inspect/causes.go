@@ -261,6 +261,10 @@ func offlineFix(sub *dest.Durable) string {
 		return "reconnect the device; despite its name, this is the device's own subscription (only if" +
 			" the device is gone for good, " + removeCommand(sub) + " deletes it with its messages)"
 	}
+	if sub.SeenOn != "" {
+		return "the subscriber has connected to broker " + sub.SeenOn + `; set roamingClients="true" on` +
+			" both brokers, or delete the subscription here with " + removeCommand(sub)
+	}
 	return "reconnect the durable subscriber (if it is gone for good, " + removeCommand(sub) +
 		" deletes the subscription with its messages)"
 }
