@@ -219,19 +219,30 @@ func (t *homes) onRemoved(d *dest.Destination) {
 	}
 }
 
-// withdraw is called when a queue has been deleted here. The homes that last are forgotten, so that
-// the next link which tells of one creates the copy again.
+// withdraw is called when a queue has been deleted here. A former home goes on collecting for the
+// other homes. If a mere copy is deleted, its homes are forgotten until a new link tells of them.
 func (t *homes) withdraw(name string, q *sharedQueue, isInactive bool) {
+	wasHome := t.isHome(name)
 	switch {
-	case !t.isHome(name):
+	case !wasHome:
 	case t.channels.Directory().AnyCounts():
 		t.state(name, home{Deleted: true, Inactive: isInactive})
 	default: // No peer has a copy.
 		q.Homes = nil
 	}
 	q.IsOwn = false
-	q.Homes = slices.DeleteFunc(q.Homes, func(h home) bool { return !h.Deleted })
+	if wasHome && q.hasHome() {
+		t.rt.Soon(func() { t.createCopy(name) })
+	} else {
+		q.Homes = slices.DeleteFunc(q.Homes, func(h home) bool { return !h.Deleted })
+	}
 	t.save(name)
+}
+
+func (t *homes) createCopy(name string) {
+	if q := t.queues[name]; q != nil && q.hasHome() && !t.rt.Stopping() {
+		t.applyTo(t.dests.Get(queueNamed(name)))
+	}
 }
 
 // tellAll sends all statements over a new link. It first forgets the deletions that are too old to
