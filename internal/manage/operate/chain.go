@@ -119,7 +119,18 @@ func (c *chains) next(i int) int {
 		return first(w.Broker, func(g *Finding) bool { return g.Member != "" })
 	}
 	if f.Unconsumed && (f.Reason == string(message.NoConsumer) || f.isDenial()) {
-		return first("", func(g *Finding) bool { return g.DeniesConsumer && g.Subject == f.Subject })
+		isDenied := func(g *Finding) bool { return g.DeniesConsumer && g.Subject == f.Subject }
+		if denial := first("", isDenied); denial >= 0 {
+			return denial
+		}
+	}
+	// After a restart, a broker knows of a peer that dials it only by the logins that it refuses.
+	lacksPeer := f.Reason == string(message.BridgeDown) ||
+		(f.Unconsumed && f.Reason == string(message.NoConsumer) && f.Severity != manage.Notice)
+	if f.Part == DestinationPart && lacksPeer {
+		return first(f.Broker, func(g *Finding) bool {
+			return g.Part == "login" && g.Severity != manage.Notice && g.loginPeer() != ""
+		})
 	}
 	return -1
 }
