@@ -126,7 +126,8 @@ func TestHandOverMovesScheduledMessagesAndRetriesWithTheirIDsAndTimes(t *testing
 
 func TestHandOverKeepsScheduledMessagesThatThePeerWouldDeliverAtOnce(t *testing.T) {
 	t.Parallel()
-	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true})
+	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true,
+		Attributes: `schedulerSupport="false"`})
 	leaver := broker.Start(t, broker.Hopwire, broker.Options{Name: "leaver", Persistent: true,
 		Attributes: schedulerSupport,
 		Connectors: []broker.Connector{{Name: "up", URI: broker.Static(peer)}}})
@@ -140,4 +141,19 @@ func TestHandOverKeepsScheduledMessagesThatThePeerWouldDeliverAtOnce(t *testing.
 	}
 	leaver.Restart()
 	awaitJobs(t, leaver, 1)
+}
+
+func TestHandOverMovesScheduledMessagesToAPeerWithDefaultSettings(t *testing.T) {
+	t.Parallel()
+	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true})
+	leaver := broker.Start(t, broker.Hopwire, broker.Options{Name: "leaver", Persistent: true,
+		Connectors: []broker.Connector{{Name: "up", URI: broker.Static(peer)}}})
+	d := jms.Start(t, jms.V5)
+	d.Connect(leaver.URL()).Session(jms.Auto).Send(jms.SendOptions{Dest: "queue://reminders",
+		Props: schedule("DELAY", "long:2600000000")})
+	leaver.Stop()
+	if out, err := handOver(t, leaver, peer, "--wait=3s"); err != nil {
+		t.Fatalf("hopwire hand-over: %v\n%s", err, out)
+	}
+	awaitJobs(t, peer, 1)
 }
