@@ -518,6 +518,9 @@ func (c *Consumer) close(report lastSeen) {
 	m := c.m
 	c.closed = true
 	c.set.remove(c)
+	if c.pagedOut != nil {
+		c.pagedOut.Cancel()
+	}
 	if c.browser != nil {
 		c.browser.stop()
 		m.Events.Closed.Notify(c)

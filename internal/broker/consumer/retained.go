@@ -31,7 +31,11 @@ type RetainedSent struct {
 func (c *Consumer) GiveRetained(t dest.Target) {
 	switch {
 	case !c.info.Destination.IsTopic():
-		t.WhenPagedIn(func(m *message.Message) { c.queueRetained(dest.Target{Dest: t.Dest, Message: m}) })
+		if q := c.m.dests.Find(c.info.Destination); q != nil {
+			q.FeedRetained(t, func(m *message.Message) {
+				c.queueRetained(dest.Target{Dest: t.Dest, Message: m})
+			})
+		}
 	case c.durable != nil:
 		c.durable.PutRetained(t)
 	default:
@@ -39,15 +43,11 @@ func (c *Consumer) GiveRetained(t dest.Target) {
 	}
 }
 
-// pageInCount is how many retained messages are read for a consumer at a time.
-const pageInCount = 16
-
 // pagedOutRetained has the retained messages that a non-durable subscriber gets from the store. The
 // next few are read when the previous ones have left its backlog, so a slow subscriber of many
 // topics needs little memory, and its pendingMessageLimitStrategy discards none for their number.
 type pagedOutRetained struct {
-	unread  lists.FIFO[dest.Target]
-	reading int
+	dest.RetainedFeed
 	// remains reports whether the backlog still has messages of the latest read; nil before the first.
 	remains func() bool
 }
@@ -59,35 +59,34 @@ func (c *Consumer) publishKept(t dest.Target) {
 		return
 	}
 	if c.pagedOut == nil {
-		c.pagedOut = &pagedOutRetained{}
+		p := &pagedOutRetained{}
+		p.OnRead = func() {
+			if c.Closed() {
+				p.Cancel()
+				return
+			}
+			p.remains = c.backlog.Mark()
+			c.pageInRetained()
+		}
+		c.pagedOut = p
 		c.m.rt.Soon(c.pageInRetained)
 	}
-	c.pagedOut.unread.Push(t)
+	c.pagedOut.Add(t, func(m *message.Message) {
+		// The consumer may have been closed meanwhile, or have lost the permission for the topic.
+		if !c.Closed() && lists.Has(c.topics, t.Dest) {
+			c.Publish(t.Dest, m)
+		}
+	})
 }
 
 // pageInRetained starts the next read of retained messages, if the consumer is ready for them.
 func (c *Consumer) pageInRetained() {
 	p := c.pagedOut
-	if p == nil || p.reading > 0 || (p.remains != nil && p.remains()) {
+	if p == nil || p.IsReading() || (p.remains != nil && p.remains()) {
 		return
 	}
-	if p.unread.Len() == 0 || c.Closed() {
+	if !p.ReadNext() {
 		c.pagedOut = nil
-		return
-	}
-	p.reading = min(pageInCount, p.unread.Len())
-	for range p.reading {
-		t := p.unread.Pop()
-		t.PageIn(func(m *message.Message) {
-			// The consumer may have been closed meanwhile, or have lost the permission for the topic.
-			if m != nil && !c.Closed() && lists.Has(c.topics, t.Dest) {
-				c.Publish(t.Dest, m)
-			}
-			if p.reading--; p.reading == 0 {
-				p.remains = c.backlog.Mark()
-				c.pageInRetained()
-			}
-		})
 	}
 }
 

@@ -87,6 +87,8 @@ type FlowControl interface {
 	RefuseBlocked(d *Destination)
 	// EachBlocking calls f with each destination whose lack of memory blocks sends.
 	EachBlocking(f func(*Destination))
+	// HasSpace reports whether a queue has space for both persistent and other messages.
+	HasSpace(q *Destination) bool
 	// DropReason returns why a virtual topic with dropOnResourceLimit skips its queue q, or "".
 	DropReason(q *Destination, stored bool) message.Reason
 	// TempReady releases the replies that wait for a temporary destination.

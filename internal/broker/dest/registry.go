@@ -64,6 +64,11 @@ type Registry struct {
 	journal *journal.Journal
 	hooks   Hooks
 
+	// owed has the topics whose paged-out retained messages are still to be given to subscribers, and
+	// feeds the queues and durable subscriptions among those subscribers.
+	owed  map[*Destination]*owedMessages
+	feeds map[*Destination]*RetainedFeed
+
 	byName     map[message.Destination]*Destination
 	last       *Destination   // the latest result of Find; one message causes several lookups
 	order      []*Destination // by id, including the queues of durable subscriptions

@@ -117,7 +117,7 @@ func (t Target) PageIn(done func(*message.Message)) { t.Dest.r.hooks.Retainer.Pa
 
 // PutRetained adds a topic's retained message to this one subscription.
 func (s *Durable) PutRetained(t Target) {
-	t.WhenPagedIn(func(m *message.Message) {
+	s.Dest.FeedRetained(t, func(m *message.Message) {
 		h := s.BindingOf(t.Dest)
 		if h == nil || s.Dest.Gone {
 			return

@@ -73,7 +73,7 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 		in.awaitStart()
 		return waiting
 	}
-	at, reason := in.bottleneck(d, k)
+	at, reason := in.bottleneckOfSend(d, k)
 	if at.Usage.Full() {
 		in.Events.MemoryFull.Notify(MemoryFull{at, s.producer})
 	}
@@ -104,7 +104,7 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send, k class,
 	reason message.Reason) outcome {
 	d := q.dest
-	freedSoon := reason == message.MemoryFull && in.dests.Temp.WillFree(at)
+	freedSoon := reason == message.MemoryFull && (at.OwesRetained() || in.dests.Temp.WillFree(at))
 	switch {
 	case s.Peer == nil && in.FailsIfNoSpace(at) && !freedSoon:
 		s.RefuseFor(d, reason, noSpaceError(at, s, reason, "reached"))
@@ -158,6 +158,9 @@ func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, 
 		return d, message.DuplicateIDsFull
 	}
 	k &^= identified
+	if d.OwesRetained() && k&^stored == 0 { // a job or a transaction publishes only later
+		return d, message.MemoryFull
+	}
 	if full := in.fullDestination(d, k, nil); full != nil {
 		return full, message.DestinationFull
 	}
@@ -165,6 +168,16 @@ func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, 
 		return d, in.shortage(d, k)
 	}
 	return in.virtualBottleneck(d, k, nil)
+}
+
+// bottleneckOfSend is bottleneck for a send that will wait. It begins the reads that it waits for.
+func (in *Ingress) bottleneckOfSend(d *dest.Destination, k class,
+) (*dest.Destination, message.Reason) {
+	at, reason := in.bottleneck(d, k)
+	if reason == message.MemoryFull && d.OwesRetained() {
+		d.HurryRetained()
+	}
+	return at, reason
 }
 
 // virtualBottleneck is bottleneck for a virtual destination. It ignores the target except.
@@ -248,6 +261,11 @@ func (in *Ingress) spillShortage(d *dest.Destination) message.Reason {
 // MemoryShortage returns why a destination has no memory for another message, or "".
 func (in *Ingress) MemoryShortage(d *dest.Destination) message.Reason { return in.shortage(d, 0) }
 
+// HasSpace implements dest.FlowControl.
+func (in *Ingress) HasSpace(q *dest.Destination) bool {
+	return in.shortage(q, 0) == "" && in.shortage(q, stored) == ""
+}
+
 // StoreFull reports whether the disk is full or storeUsage is reached for a destination.
 func (in *Ingress) StoreFull(d *dest.Destination) bool {
 	return in.journal.DiskFullWith(0) || in.OverStoreLimit(d)
@@ -256,13 +274,19 @@ func (in *Ingress) StoreFull(d *dest.Destination) bool {
 // OverStoreLimit reports whether the store, with pending writes, has reached the destination's
 // share of storeUsage (storeUsageHighWaterMark).
 func (in *Ingress) OverStoreLimit(d *dest.Destination) bool {
+	return in.OverStorePercent(d.Policy.Memory.StoreHighWaterPercent)
+}
+
+// OverStorePercent reports whether the store, with pending writes, has reached a part of
+// storeUsage.
+func (in *Ingress) OverStorePercent(percent int) bool {
 	limit := in.cfg.StoreLimitBytes
 	if limit <= 0 {
 		return false
 	}
 	// Jobs have their own limit. If they counted here, they could keep each other from firing.
 	used := in.journal.Storage().Space().UsedBytes + in.journal.PendingBytes() - in.journal.JobBytes()
-	return float64(used) >= float64(limit)/100*float64(d.Policy.Memory.StoreHighWaterPercent)
+	return float64(used) >= float64(limit)/100*float64(percent)
 }
 
 // SetStoreLimit changes storeUsage.

@@ -334,6 +334,8 @@ func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reaso
 	s.wait.aboveCeiling = s.Peer != nil && s.sender != nil && in.forwardsAtCeiling()
 	if q.len() == 0 {
 		q.logged = append(q.logged[:0], reason)
+	}
+	if q.len() == 0 && !d.OwesRetained() { // one read of the store is not worth a warning
 		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: reason, Dest: d.Name,
 			Text: s.senderLabel() + ", starting with message " + s.Message.ID.String()})
 	}
@@ -557,7 +559,7 @@ func (in *Ingress) hasSpace(q *blockedSends, k class) bool {
 	if in.copiesAwaitPeers(q.dest) {
 		return false
 	}
-	_, reason := in.bottleneck(q.dest, k)
+	_, reason := in.bottleneckOfSend(q.dest, k)
 	if reason != "" {
 		in.setBlockReason(q, k, reason)
 	}

@@ -124,7 +124,7 @@ func (in *Ingress) Shortage(d *dest.Destination,
 	if d.Stores(&message.Message{Persistent: persistent}) {
 		k = stored
 	}
-	return in.bottleneck(d, k)
+	return in.bottleneckOfSend(d, k)
 }
 
 // warnIfScheduled counts a message that asks for scheduled delivery and does not get it, and logs

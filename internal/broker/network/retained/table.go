@@ -339,6 +339,10 @@ func (t *Table) store(e *entry) {
 	}
 }
 
+// nonPersistentStorePercent is the part of storeUsage up to which non-persistent messages are
+// stored.
+const nonPersistentStorePercent = 50
+
 func (t *Table) changeRecord(e *entry) {
 	if e.isPagedOut() { // only the header's path can have changed, and the older one still holds
 		return
@@ -353,8 +357,9 @@ func (t *Table) changeRecord(e *entry) {
 		if admitted || t.Journal.DiskFullWith(0) {
 			return admitted
 		}
-		// The memory bounds the copies, but nothing else bounds the messages that are paged out.
-		return replacesMessage || e.isCopy() || !t.Ingress.OverStoreLimit(t.Dests.Get(e.name))
+		// The memory bounds the copies, but nothing else bounds the messages that are paged out. Nobody
+		// consumes them, so they must leave space for persistent sends.
+		return replacesMessage || e.isCopy() || !t.Ingress.OverStorePercent(nonPersistentStorePercent)
 	}
 	// A tombstone that replaces a record needs no more space.
 	tombstoneFits := func() bool { return e.stored || !t.Journal.DiskFullWith(0) }
