@@ -162,8 +162,9 @@ func TestABridgeThatIsDownIsNotBlamedForAQueueThatItNeverCarries(t *testing.T) {
 			</dynamicallyIncludedDestinations>`}}})
 	sendTo(t, a.URL(), "invoices")
 	sendTo(t, a.URL(), "wh.picks")
-	eventually(t, `\ACause: 1 message on a waits because bridge ab .* is down .*\(BRIDGE_DOWN\)\.\n`+
-		`To fix: correct the login of the network connector`, "explain", "wh.picks", "-b", "a")
+	eventually(t, `\ACause: 1 message on a waits because the bridge from a to b is down .*`+
+		`\(BRIDGE_DOWN\)\.\nTo fix: correct the login of the network connector`,
+		"explain", "wh.picks", "-b", "a")
 	eventually(t, `\ACause: 1 message on a waits because there is no consumer \(NO_CONSUMER\)\.\n`,
 		"explain", "invoices", "-b", "a")
 	eventually(t, `WARNING  bridge \S+ on a\n[^\n]*\n  To fix: correct the login`,

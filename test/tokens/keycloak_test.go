@@ -99,7 +99,8 @@ func (k *keycloak) token(t *testing.T, client string) string {
 
 // startBinary runs hopwire start with a login module.
 func startBinary(t *testing.T, o broker.Options, module string) *broker.Broker {
-	o.Plugins, o.Attributes = plugins, `populateJMSXUserID="true"`
+	o.Plugins = plugins
+	o.Attributes += ` populateJMSXUserID="true"`
 	o.Flags = append(o.Flags, "-Djava.security.auth.login.config="+writeLogins(t, module))
 	b := broker.Start(t, broker.Hopwire, o)
 	t.Cleanup(func() { wantNoSecrets(t, b.Log(1<<20)) })
@@ -114,7 +115,8 @@ func TestKeycloaksTokensServeClientsABridgeAndTheConsole(t *testing.T) {
 	console := fmt.Sprintf("http://127.0.0.1:%d/", broker.FreePort(t))
 	k := startKeycloak(t, console)
 	hub := startBinary(t, broker.Options{Name: "hub", Protocols: []string{"auto"},
-		Flags: []string{"--http", console, "--http-realm", "broker"}},
+		Attributes: `peerGroups="apps"`, // the hub believes the JMSXUserID only of a trusted peer
+		Flags:      []string{"--http", console, "--http-realm", "broker"}},
 		idp.Recipe(t, "Keycloak", "https://login.example.com/realms/shop", k.issuer,
 			consoleID, "console", "CONSOLE_SECRET", "s3cret-of-the-console")+
 			fmt.Sprintf(" caCertificate=%q httpTimeout=60000", k.ca))

@@ -349,7 +349,7 @@ func TestANewSubscriptionGetsRetainedMessagesOnceAndNothingElseFromThePast(t *te
 	subscribe(a, raw.Login{ID: "restarted", Resume: true}, "c/#", "c/a")
 }
 
-func TestRetainedMessagesUseAtMostHalfOfTheMemory(t *testing.T) {
+func TestRetainedMessagesBeyondHalfOfTheMemoryAreKept(t *testing.T) {
 	b := start(t, "", `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="2 mb"/>
 		</memoryUsage></systemUsage></systemUsage>`)
 	c := b.open(raw.Login{})
@@ -362,12 +362,13 @@ func TestRetainedMessagesUseAtMostHalfOfTheMemory(t *testing.T) {
 	b.restart()
 	c = b.open(raw.Login{})
 	c.Subscribe("#", 0)
-	b.publish(raw.QoS1, "end", "")
 	count := map[bool]int{}
-	for first, body := c.Next(); first&raw.Retain != 0; first, body = c.Next() {
-		count[len(body) > 100]++
+	for range 32 {
+		if first, body := c.Next(); first&raw.Retain != 0 {
+			count[len(body) > 100]++
+		}
 	}
-	if count[false] != 2 || count[true] < 8 || count[true] > 10 {
+	if count[false] != 2 || count[true] != 30 {
 		t.Errorf("%d small and %d large messages are retained", count[false], count[true])
 	}
 }

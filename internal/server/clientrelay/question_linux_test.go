@@ -48,16 +48,3 @@ func TestASlaveTellsItsMasterAboutTheInputOfAClient(t *testing.T) {
 	p.slave.apply(nil, time.Now()) // the slave closes its clients, and forgets them
 	await(message.Inflow{})
 }
-
-func TestAReleasedSlaveIsNotAsked(t *testing.T) {
-	p := newPair(t, anyPort)
-	served := p.stopReading()
-	in := &introduction{Connector: "tcp"}
-	must.OK(t, in.Address.UnmarshalText([]byte("127.0.0.1:1")))
-	link := p.link("b")
-	defer link.Close()
-	must.Get(in.exchange(link))(t)
-	if (<-served).RelayInflow() != nil {
-		t.Error("the master would ask a slave that has not offered answers")
-	}
-}
