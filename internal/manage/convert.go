@@ -11,7 +11,6 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/selector"
 )
 
 // FromBroker fills in the core's status. others are the reason counters kept outside the core.
@@ -125,7 +124,7 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who, Member: r.Member,
-			Address: r.Address, Selector: selector.AsWritten(r.Selector),
+			Address: r.Address, Selector: r.SelectorAsWritten(),
 			Protocol: string(r.Protocol), Count: r.Count,
 			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,

@@ -49,7 +49,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 		"Explain", "History", "Jobs", "KnownPeers", "Locate", "Map",
 		"Operations", "Overview", "Presence", "Settings",
 		"Export", "Search", "Status", "Trace", "Watch",
-		"BrokerID", "Describe", "DestinationKeys", "DestinationSettings", "Roster",
+		"BrokerID", "Describe", "DestinationKeys", "DestinationSettings", "Identity", "Roster",
 		"Endpoints", "IsTransportConnectorOpen", "TempUsage",
 		"Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)

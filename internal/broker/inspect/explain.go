@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 )
 
 // Explanation says why the messages of a destination are where they are.
@@ -65,6 +66,9 @@ type ExplainRow struct {
 	consumer *consumer.Consumer // if Who is one
 	last     *queue.Entry       // so that a bridge with several subscriptions counts it once
 }
+
+// SelectorAsWritten returns the Selector as its client has sent it.
+func (r *ExplainRow) SelectorAsWritten() string { return selector.AsWritten(r.Selector) }
 
 // Oldest is the oldest of some messages.
 type Oldest struct {

@@ -258,7 +258,10 @@ func (s *Store) finishParts() error {
 			return corrupt("the progress of a write in parts", err)
 		}
 	}
-	for isCurrent := p.Commits == s.state.commits; isCurrent && p.Next < p.Parts; p.Next++ {
+	if p.Commits != s.state.commits {
+		return s.deleteStaged()
+	}
+	for ; p.Next < p.Parts; p.Next++ {
 		value, err := s.readStaged(stagedPrefix + strconv.Itoa(p.Next))
 		if err != nil {
 			return err
