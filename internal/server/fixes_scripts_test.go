@@ -238,7 +238,7 @@ var bridgeFixes = []fixCase{
 		pair + "sub b topic://T as C durable=s stays; run 5s; stop b; run 2s; send a topic://T n=3;" +
 			" run 2s; " + relink + "name=renamed; start a; start b; run 1m",
 		"adopt a NC_b_inbound_a NC-DS_a_T; run 10s", 3}},
-	{message.LoginRefused, "check the user name, password", played{"",
+	{message.LoginRefused, "correct that client's user name, password", played{"",
 		"broker a; broker b; lock b; link a->b userName=bridge; sub b Q as C; " + threeMessages,
 		relink + "userName=other" + again, 3}},
 	{message.AccessDenied, "grant the permission", played{"",

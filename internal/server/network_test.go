@@ -283,8 +283,12 @@ func TestOnlyTheUsersOfThePeerGroupsCanBePeers(t *testing.T) {
 	}
 	g.shows(`"[b shop shop-b] []"`, g.outline)
 	// Only the finding about the refused logins names the broker that was refused last.
-	const refusal = `"waitsFor":{"for":"bridge","subject":"bob"}`
-	lacks(t, strings.Replace(g.shows("to-b", g.network), refusal, "", 1), "intruder", "bob")
+	rest := g.shows("to-b", g.network)
+	for _, ofRefusal := range []string{`"waitsFor":{"for":"bridge","subject":"bob"}`,
+		"the bridge from bob is down, because a login", "the login of the network connector on bob"} {
+		rest = strings.Replace(rest, ofRefusal, "", 1)
+	}
+	lacks(t, rest, "intruder", "bob")
 	g.send(operate.SendRequest{Destination: "q", User: "root", Password: "pw"}) // as a client
 }
 

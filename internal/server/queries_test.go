@@ -63,7 +63,8 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 			args := []reflect.Value{ctx}
 			for i := 1; i < m.Type.NumIn(); i++ {
 				arg := reflect.New(m.Type.In(i)).Elem()
-				if arg.Kind() == reflect.String {
+				isCutoff := i == 2 && (m.Name == "Purge" || m.Name == "Remove")
+				if arg.Kind() == reflect.String && !isCutoff {
 					arg.SetString("start") // both a queue and an action of ChangeConnector
 				}
 				args = append(args, arg)
