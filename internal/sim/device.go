@@ -35,6 +35,7 @@ type Publication struct {
 	Topic, Payload string
 	QoS            uint8
 	Retain         bool
+	Dup            bool // in a message that a device has received
 }
 
 // DeviceSpec has the parameters of one connection.
@@ -269,7 +270,8 @@ func (d *Device) answered(c *DeviceConnection, first byte, body []byte) {
 
 func (d *Device) onPublish(c *DeviceConnection, first byte, body []byte) {
 	n := 2 + int(binary.BigEndian.Uint16(body))
-	p := Publication{Topic: string(body[2:n]), QoS: first >> 1 & 3, Retain: first&1 != 0}
+	p := Publication{Topic: string(body[2:n]), QoS: first >> 1 & 3, Retain: first&1 != 0,
+		Dup: first&8 != 0}
 	id, rest, isNew := body[n:n], body[n:], true
 	if p.QoS > 0 {
 		id, rest = rest[:2], rest[2:]

@@ -65,7 +65,12 @@ func deviceWithSession(v *visit) {
 	c.Subscribe(topic, 1)
 	c.Leave()
 	publish(v, l, topic)
-	c = v.device(login, 1, true)
+	v.load.clients.Add(1)
+	c = mqttraw.Dial(v, v.address("mqtt", 1))
+	c.Send(c.Connect(login))
+	if flags := c.ExpectStart(mqttraw.ConnAck, "")[0]; flags == 0 { // it has come to another broker
+		c.Subscribe(topic, 1)
+	}
 	collect(c, l, topic)
 	c.Leave()
 	login.Resume = false

@@ -218,6 +218,57 @@ func TestTwoDevicesThatBothAnswerAreLeftAlone(t *testing.T) {
 	atB.expect("for b")
 }
 
+func TestDevicesWithOneIDAtTwoSitesGetOnlyTheirOwnCommands(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	east, west := &traveller{t: t, id: "plc"}, &traveller{t: t, id: "plc"}
+	east.connect(a)
+	east.subscribe("east/cmd", 1)
+	east.awaitRoute(b, "east/cmd")
+	east.conn.Disconnect(1000)
+	commands := numbered("command", 20)
+	publish(t, b, "east/cmd", commands...)
+
+	t.Log("the second device connects with a clean start, and then with a session")
+	mqttraw.Open(t, mqttAddress(b), mqttraw.Login{ID: "plc"}, false).Leave()
+	west.connect(b)
+	if west.conn.present {
+		t.Error("the second device is told that it has a session")
+	}
+	west.subscribe("west/cmd", 1)
+	west.awaitRoute(a, "west/cmd")
+	west.conn.Disconnect(1000)
+	publish(t, a, "west/cmd", "for the west")
+
+	east.connect(a)
+	east.expect(commands...)
+	east.conn.Disconnect(1000)
+	west.connect(b)
+	west.expect("for the west")
+}
+
+func TestADeviceThatSubscribesAgainTakesItsBacklogAndThenMovesWhole(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	d := &traveller{t: t, id: "device"}
+	d.connect(a)
+	d.subscribe("cmd", 1)
+	d.awaitRoute(b, "cmd")
+	d.conn.Disconnect(1000)
+	commands := numbered("command", 20)
+	publish(t, a, "cmd", commands[:10]...)
+	d.connect(b)
+	d.subscribe("cmd", 1)
+	publish(t, a, "cmd", commands[10:]...)
+	d.expect(commands...)
+	awaitNoBacklog(t, a, b)
+	d.conn.Disconnect(1000)
+
+	publish(t, b, "cmd", "waiting")
+	d.connect(a)
+	d.expect("waiting")
+}
+
 func TestADeviceThatFailsOverGetsEachMessageOnce(t *testing.T) {
 	t.Parallel()
 	t.Run("100 sensors", func(t *testing.T) { failOver(t, 100) })
@@ -246,6 +297,7 @@ func failOver(t *testing.T, sensors int) {
 	d.connect(a)
 	d.subscribe("data/#", 1)
 	d.subscribe("dropped", 1)
+	d.subscribe("kept", 1)
 	publish(t, a, "data/1", "new")
 	d.expect(append(waiting, "new")...)
 	other.expect("new")

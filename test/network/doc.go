@@ -203,11 +203,12 @@
 // A device speaks MQTT 5 to the real front. Its topics are written as in MQTT.
 //
 //	connect a as D [id=D] [clean] [expiry=1h] [user=u] [will=TOPIC] [willDelay=5s] [willRetain]
-//	    [keepAlive=60s] [window=10] [work=10ms] [virtual]
+//	    [keepAlive=60s] [window=10] [work=10ms] [virtual] [filters=(a/#,b)] [qos=1] [always]
 //	    Connects with a session that never expires or, with clean, ends with the connection. An
 //	    earlier connection falls silent, and its broker is not told. The will is "offline". window is
 //	    the Receive Maximum, work delays each acknowledgement, and virtual selects
-//	    mqtt-virtual-topic-subscriptions. Commands wait for the CONNACK.
+//	    mqtt-virtual-topic-subscriptions. Commands wait for the CONNACK. The device subscribes to
+//	    filters if the CONNACK says that no session is present or, with always, in any case.
 //	disconnect D [abruptly] [old] [late=DURATION]
 //	    abruptly closes the socket without a DISCONNECT; old does that to the silent connections.
 //	    late delays the connection's last packets, so that the next connection can overtake them.

@@ -102,7 +102,7 @@ var released = []string{
 	`hopwire/4 share-offer {"group":"$share/g/jobs","topic":"jobs","routes":[{"path":["ID:a"],…}]}`,
 	`hopwire/4 mqtt .{"role":"relay"}`,
 	`hopwire/4 mqtt .{"claim":{"clientId":"D","state":"connecting","stamp":#,` +
-		`"will":4021243806677341149},"id":#,"echo":true,"hops":64}`,
+		`"previews":true,"will":4021243806677341149},"id":#,"echo":true,"hops":64}`,
 	`hopwire/4 mqtt .{"echoed":#}`,
 	`hopwire/4 mqtt .{"note":{"clientId":"D","offer":{…}},"to":["ID:b"],"hops":64}`,
 	`hopwire/4 mqtt .{"release":"D"}`,

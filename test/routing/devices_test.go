@@ -25,7 +25,12 @@ type fleet struct {
 	feeds     map[*sim.Node]*sim.Device
 	published int
 	confirmed []sim.Publication
+	// sessionless has the connections without Session Present after their device's first move.
+	sessionless []string
 }
+
+// firstMoveTime is enough for a device's filters to follow it when it has subscribed again.
+const firstMoveTime = 2 * time.Second
 
 func (m *mesh) newFleet(devices int) *fleet {
 	f := &fleet{mesh: m, watcher: m.Device("watcher"), home: pick(m, m.Nodes()),
@@ -34,7 +39,14 @@ func (m *mesh) newFleet(devices int) *fleet {
 	f.watcher.Subscribe("status/+", 1, nil)
 	for i := range devices {
 		d := m.Device(fmt.Sprint("device", i))
+		hasMoved := false
 		d.OnConnAck = func(present bool) {
+			if !present && hasMoved {
+				f.sessionless = append(f.sessionless, fmt.Sprint(i, "/", len(d.Connections)))
+			}
+			if c := d.Current(); !present && len(d.Connections) > 1 {
+				m.After(firstMoveTime, func() { hasMoved = hasMoved || d.Current() == c })
+			}
 			if !present {
 				d.Subscribe("all/+", uint8(1+i%2), nil)
 				d.Subscribe(fmt.Sprint(i, "/+"), uint8(1+i%2), nil)
@@ -235,12 +247,8 @@ func TestSessionsFollowTheirDevicesInOrder(t *testing.T) {
 		if !m.doubled { // parallel links reorder a topic's messages when its subscribers change
 			f.check(f.disordered)
 		}
-		for _, d := range f.devices {
-			for i, c := range d.Connections[1:] {
-				if c.Accepted && !c.Present {
-					m.t.Errorf("connection %d found no session", i+2)
-				}
-			}
+		if len(f.sessionless) > 0 {
+			m.t.Errorf("the connections %v found no session", f.sessionless)
 		}
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/sim"
 )
 
-// allowance is a difference from a single broker that an outage makes unavoidable.
+// allowance is a difference from a single broker that an outage or a first move entails.
 type allowance string
 
 const (
@@ -22,12 +22,13 @@ const (
 	unknownStart        allowance = "published during the outage, before the subscription began"
 	unknownProgress     allowance = "repeated, because the device changed brokers during an outage"
 	unknownSession      allowance = "no session, because the device connected during an outage"
+	firstMove           allowance = "no session, because the device might have been another"
 	lostAck             allowance = "repeated, because the connection ended as it was acknowledged"
 	unknownGroup        allowance = "late, because a spoke does not know its peer's groups"
 )
 
 var allAllowances = []allowance{unknownSubscription, unknownUnsubscribe, unknownStart,
-	unknownProgress, unknownSession, lostAck, unknownGroup}
+	unknownProgress, unknownSession, firstMove, lostAck, unknownGroup}
 
 type allowances map[allowance]int
 
@@ -50,6 +51,8 @@ type diary struct {
 	subscriptions []*subscribed
 	letters       []*letter
 	byPayload     map[string]*letter
+	// hasMoved means that the brokers must take the client id for one device.
+	hasMoved bool
 }
 
 type period struct{ from, to time.Duration }
@@ -138,6 +141,11 @@ func (d *diary) connected(present bool) {
 	case d.outageAt(d.world.Now()) != nil:
 		d.tell("it has no session")
 		d.allowed[unknownSession]++
+	case !d.hasMoved:
+		d.tell("it must subscribe again")
+		d.allowed[firstMove]++
+		visits := len(d.visits)
+		d.world.After(firstMoveTime, func() { d.hasMoved = d.hasMoved || len(d.visits) == visits })
 	default:
 		d.fault("no session", "at %v", d.world.Now())
 	}

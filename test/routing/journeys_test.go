@@ -63,6 +63,7 @@ func newJourney(t *testing.T, seed uint64, roaming bool, allowed allowances) *jo
 	m.Run(5 * time.Second)
 	j := &journey{mesh: m, diary: newDiary(m.World, allowed), device: m.Device("device"),
 		qos: pick(m, []uint8{1, 2}), roaming: roaming}
+	j.hasMoved = roaming
 	j.tell("%d brokers as a %s, hubLinks %d, memory %d, QoS %d", size, s.name, m.hubLinks, memory,
 		j.qos)
 	j.device.OnMessage = func(p sim.Publication) { j.heard(p.Payload) }

@@ -141,7 +141,8 @@ func (c *connection) admit(f *delivery) bool {
 	}
 	o.open++
 	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt(), isRetained: f.isRetained}
-	f.dup = resumed != nil || f.Redelivery > 0 && !f.options.Shared
+	mayRepeat := f.Redelivery > 0 || (f.options.Durable != "" && !f.isRetained && c.state.MayRepeat(m))
+	f.dup = resumed != nil || (mayRepeat && !f.options.Shared)
 	// Store the packet id before sending. After a crash the message must be resent with the same id,
 	// or the client would accept it twice.
 	if f.storing = f.qos == 2 && c.state.Stored(); f.storing {

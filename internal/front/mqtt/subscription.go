@@ -102,6 +102,15 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 		sub.Topic, sub.Durable, sub.Queue = old.Topic, old.Durable, old.Queue
 	default:
 		open = nil
+		// The messages on the device's previous broker need the same kind of subscription here.
+		if previous := c.state.Previous(q.Filter); previous != nil && previous.KeepsOwn() {
+			sub.Topic = previous.Topic
+			sub.Queue = previous.Queue
+			sub.Durable = ""
+			if previous.Queue == "" {
+				sub.Durable = sessions.DurableName(sub.Filter, max(1, sub.QoS))
+			}
+		}
 	}
 	retained := !sub.Shared && (q.retained == retainedAlways ||
 		q.retained == retainedIfNew && old == nil)
@@ -184,7 +193,8 @@ func (c *connection) restore(sub *sessions.Subscription) {
 		if err == nil {
 			return
 		}
-		c.forget(s)
+		// s is still nil if the broker refuses before open returns.
+		c.forget(cmp.Or(s, c.subscriptions[sub.Filter]))
 		if err.Kind != message.Denied { // the broker logs a denial itself
 			c.client.Options.Log.Warn("cannot resume an MQTT subscription", slog.String("client",
 				c.clientID), slog.String("filter", sub.Filter), slog.String("error", err.Error()))

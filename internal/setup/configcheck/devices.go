@@ -63,8 +63,9 @@ func (r *Report) noteSharedIDs() {
 	nodes := r.network.Nodes
 	if slices.ContainsFunc(nodes, servesMQTT) && slices.ContainsFunc(nodes, mayNotExpectIt) {
 		r.Notes = append(r.Notes, "Unlike in ActiveMQ, an MQTT client id is one device on all linked"+
-			" brokers.\nIf devices at different sites share an id and a user, they take the session from"+
-			" each other.\n"+`Set followDevices="false" on the network connectors between such sites.`)
+			" brokers.\nIf devices at different sites share an id, a user and a filter, they take"+
+			" messages from each other.\n"+
+			`Set followDevices="false" on the network connectors between such sites.`)
 	}
 	keepsApart := func(n *topology.Node) bool {
 		return slices.ContainsFunc(n.Networks, func(c *config.Network) bool {

@@ -32,7 +32,19 @@ func (s *Script) connect(l line, n *sim.Node) error {
 	if s.devices[name] == nil {
 		s.devices[name] = s.w.Device(name)
 	}
-	s.devices[name].Connect(n, spec)
+	d := s.devices[name]
+	filters := strings.Fields(strings.ReplaceAll(l.option("filters", ""), ",", " "))
+	always := l.has("always")
+	qos := uint8(l.amount("qos", 1, 2))
+	d.OnConnAck = func(present bool) {
+		if present && !always {
+			return
+		}
+		for _, filter := range filters {
+			d.Subscribe(filter, qos, nil)
+		}
+	}
+	d.Connect(n, spec)
 	return nil
 }
 

@@ -294,3 +294,6 @@ func runs(n []int) string {
 	}
 	return strings.Join(parts, " ")
 }
+
+// Device returns the MQTT device that connect has created under a name, or nil.
+func (s *Script) Device(name string) *sim.Device { return s.devices[name] }

@@ -77,6 +77,10 @@ type Claim struct {
 	Age time.Duration `json:"age,omitempty"`
 	// Native means that the session was created before its broker could move sessions.
 	Native bool `json:"native,omitempty"`
+	// TakesPreviews means that the claiming broker can take single filters of an MQTT session.
+	// IsSeparate means that it has a session with filters of its own, which has never moved.
+	TakesPreviews bool `json:"previews,omitempty"`
+	IsSeparate    bool `json:"separate,omitempty"`
 	// Will is the hash of the connection's will topic (WillTopic), or 0 if it has no will.
 	Will uint64 `json:"will,omitempty"`
 	// Ending is set if the state is Left, and the broker wants to delete the session.

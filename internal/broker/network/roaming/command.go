@@ -51,6 +51,8 @@ type command struct {
 	// links is below network.AnyBrokerLevel (excluded.go).
 	Excluded    policy.List `json:"excluded,omitempty"`
 	HasMetOlder bool        `json:"older,omitempty"`
+	// HasMetAuto says that a link on the path has followDevices="auto".
+	HasMetAuto bool `json:"auto,omitempty"`
 
 	// IsCovered means that the sender has reached all its direct peers, so the receiver need not pass
 	// the flood on to them.
@@ -67,6 +69,9 @@ type Route struct {
 	Path []message.BrokerID // begins with a neighbour and ends with the sending broker
 	// Flooded means that the claim was for all brokers, and not an answer to this broker.
 	Flooded bool
+	// MayJoinTwins means that one MQTT client id may be two devices at the ends of the route: a link
+	// has followDevices="auto", and no broker is below network.AnyBrokerLevel.
+	MayJoinTwins bool
 	// Link is the link on which a session message arrived. Parallel links can reorder such messages.
 	Link     *channels.Link
 	reads    [][]string
@@ -74,7 +79,8 @@ type Route struct {
 }
 
 func (x *command) route() Route {
-	return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads, excluded: x.Excluded}
+	return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads, excluded: x.Excluded,
+		MayJoinTwins: x.HasMetAuto && !x.HasMetOlder}
 }
 
 // Broker returns the broker at the end of the route.

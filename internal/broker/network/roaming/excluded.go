@@ -24,6 +24,7 @@ func (n *neighbour) exclusions() policy.List {
 func (n *neighbour) noteExclusions(x *command) {
 	x.Excluded = append(x.Excluded, n.exclusions()...)
 	x.HasMetOlder = x.HasMetOlder || (n.scope == Devices && n.isOlder())
+	x.HasMetAuto = x.HasMetAuto || (n.scope == Devices && n.Terms.FollowsAuto)
 }
 
 func (n *neighbour) isOlder() bool { return n.Level < network.AnyBrokerLevel }

@@ -18,6 +18,8 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		"ending":{"topics":["t.*"], "age":5}}, "doubt":true}`)
 	golden.JSON[command](t, `{"notice":{"key":8, "request":{},
 		"users":[{"user":"u", "groups":["g"], "names":["n"]}]}, "id":7, "echo":true}`)
+	golden.JSON[command](t, `{"claim":{"clientId":"D", "state":"offline", "previews":true,
+		"separate":true}, "auto":true}`)
 	golden.JSON[missedRequest](t, `{"command":{"notice":{"key":8, "late":{}, "time":5, "clock":6},
 		"echo":true, "path":["a"], "hops":64}, "peers":["c"]}`)
 	if got := [...]role{listed, relay, hub, none}; got != [...]role{"listed", "relay", "hub", "none"} {

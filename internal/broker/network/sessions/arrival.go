@@ -136,8 +136,8 @@ func (a *arrival) pull(from roaming.Route, p *pull) {
 	s := a.s
 	p.ConnectTime = s.header.ConnectTime
 	p.To = a.successors()
-	s.client.completePull(p, from)
 	p.Ended = map[string]roaming.ConnectTime{}
+	s.client.completePull(p, from)
 	for filter := range p.To {
 		if at := s.history.ended[filter]; at != 0 {
 			p.Ended[filter] = at

@@ -42,6 +42,8 @@ type lineage struct {
 	LeftAt int64 `json:"leftAt,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`
+	// Divided means that only some filters have moved to or from this session; see divided.go.
+	Divided bool `json:"divided,omitempty"`
 
 	// Adopted means that an MQTT session has moved here without its client, so ConnectTime is not that
 	// of a connection. Partial means that the session was rebuilt from listings, and so lacks its
@@ -73,6 +75,7 @@ type claim struct {
 	beaten     roaming.ConnectTime // the highest connect time of an earlier connection
 	lost       bool                // a later connect is under way on another broker
 	incomplete bool                // a broker has objected, or has not answered
+	hasMoved   bool                // the client id has moved before
 
 	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil
 	kept      []*sessionState // the session states that stand for kept messages
@@ -146,6 +149,7 @@ func (s *session) claim() roaming.Claim {
 	if h.ConnectTime == 0 { // the session was stored by a release without connect times
 		c.Login = h.User
 	}
+	s.t.describeForPreviews(&c, s)
 	if h.left() {
 		c.State = roaming.Left
 	} else if s.conn != nil {

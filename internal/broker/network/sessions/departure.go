@@ -174,6 +174,9 @@ func (d *departure) searchLater() {
 		d.searchLater()
 		s.endIfUnused()
 		d.endIfSuperseded()
+		if s.header.Divided && d.search == lastSearch && len(d.stops) == 0 {
+			d.stay(false)
+		}
 	})
 }
 
@@ -197,9 +200,6 @@ func (d *departure) endIfSuperseded() {
 func (d *departure) onPull(p *pull, from roaming.Route) {
 	s := d.s
 	h := &s.header
-	if p.ConnectTime != h.Follows { // the client has moved on since the state was sent
-		return
-	}
 	if d.asked && d.pull != nil && p.All {
 		// This pull answers the claim that asked whether the session may end, and may have come by
 		// another path. The handovers keep their present path, and the wait for the end goes on.
@@ -213,16 +213,21 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 	d.pull = p
 	d.to = from
 	d.due = map[*dest.Durable]int64{}
-	h.Taken = true
+	h.Taken = !h.Divided
 	h.OfflineSince = s.t.rt.Wall()
-	s.history.settle() // the successor has stored the history
-	s.history.consumed = nil
+	if h.Taken { // the successor has stored the history
+		s.history.settle()
+		s.history.consumed = nil
+	}
 	s.save()
 	loop.Stop(&s.expiry)
 	d.expectsPull = true
 	s.freeze()
 	s.client.pulled(p)
 	for _, sub := range s.Subscriptions() {
+		if !d.moves(sub) {
+			continue
+		}
 		to, wanted := p.To[sub.Filter]
 		// The client has unsubscribed since. If it has subscribed again, that is a new subscription.
 		isReplaced := to.Definition != "" && to.Definition != definitionOf(sub)
@@ -352,7 +357,7 @@ const (
 func (d *departure) endAfter(wait time.Duration, echo endEcho) {
 	s := d.s
 	loop.Stop(&d.timer)
-	hasQueue := func(x *Subscription) bool { return x.Queue != "" }
+	hasQueue := func(x *Subscription) bool { return x.Queue != "" && d.moves(x) }
 	if !s.t.cfg.LastRun && slices.ContainsFunc(s.Subscriptions(), hasQueue) {
 		return
 	}
@@ -395,6 +400,10 @@ func (d *departure) endWhenEmpty() {
 		d.timer = s.t.rt.After(wait, d.endWhenEmpty)
 		return
 	}
+	if s.header.Divided {
+		d.stay(true)
+		return
+	}
 	for _, sub := range s.subscriptions {
 		sub.KeepQueue = true // if this broker is being removed, hopwire hand-over moves the queue
 	}
@@ -425,7 +434,7 @@ func (d *departure) ending() *roaming.Ending {
 	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
 	e := &roaming.Ending{Age: max(0, age)}
 	for _, sub := range s.Subscriptions() {
-		if sub.Durable != "" {
+		if sub.Durable != "" && d.moves(sub) {
 			e.Topics = append(e.Topics, sub.Topic)
 		}
 	}

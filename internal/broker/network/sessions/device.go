@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
@@ -28,6 +29,9 @@ type Device struct {
 	// twin is the broker of another device with this client id, or "" if none is known.
 	twin        message.BrokerID
 	lacksExpiry bool // of the latest Request
+	// repeatsBefore is when the client connected, in ms since the epoch, if it may have come from a
+	// broker that is out of reach. Otherwise it is 0.
+	repeatsBefore int64
 }
 
 // Expiry returns for how many seconds the session outlives its connection.
@@ -52,7 +56,12 @@ func (s *Device) SubscriptionCount() int { return len(s.subscriptions) }
 // has the same Durable and Queue or has neither.
 func (s *Device) Subscribe(sub *Subscription) {
 	s.noteSite(sub)
-	if s.subscribe(sub) {
+	old := s.subscriptions[sub.Filter]
+	isNewDurable := s.subscribe(sub)
+	if old == nil || isNewDurable {
+		s.continuePrevious(sub.Filter)
+	}
+	if isNewDurable {
 		s.takeNeighboursBacklog(sub.Filter)
 	}
 }
@@ -70,6 +79,11 @@ func (s *Device) Consumed(filter string, id *message.MessageID, topic message.De
 // Repeats reports whether the client has had a message that is about to be sent to it.
 func (s *Device) Repeats(filter string, id *message.MessageID, topic message.Destination) bool {
 	return s.history.repeats(filter, id, topic)
+}
+
+// MayRepeat reports whether the client may have had a message on a broker that is out of reach.
+func (s *Device) MayRepeat(m *message.Message) bool {
+	return s.repeatsBefore != 0 && m.Timestamp <= s.repeatsBefore
 }
 
 // Heard records that the client has sent a packet.
@@ -121,7 +135,8 @@ func (s *Device) ended() {
 func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 	switch h := &s.header; {
 	case c.State == roaming.Ended:
-		if s.conn == nil && h.latest() <= c.ConnectTime { // else the client has connected again since
+		hasConnectedSince := s.conn != nil || h.latest() > c.ConnectTime
+		if !hasConnectedSince && !s.mayBeOtherDevice(c, from) {
 			s.DropWill()
 			s.t.end(s.session)
 		}
@@ -145,12 +160,23 @@ func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	h := &s.header
 	rounds := s.nextRound(to)
 	s.closeForSuccessor()
+	s.previews.all = nil // the later connection gets previews of its own
+	loop.Stop(&s.previews.timer)
+	stays := s.mayBeOtherDevice(c, to)
+	isCleanStart := h.ConnectTime < c.Born
 	// The session ends with its connection, or the client has asked for a clean start since. The
 	// session state is then empty, except for the count of takeovers that reveals a shared client id.
-	if h.Expiry == 0 || h.ConnectTime < c.Born {
-		empty := &sessionState{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken, Rounds: rounds}
+	if h.Expiry == 0 || (isCleanStart && !stays) {
+		empty := &sessionState{ConnectTime: h.ConnectTime, Born: h.Born, Taken: h.Taken, Rounds: rounds,
+			Preview: stays, Moved: h.hasMoved() && !stays}
 		s.send(to, sessionMessage{State: empty})
 		s.t.end(s.session)
+		answered()
+		return
+	}
+	// An open exchange of QoS 2 can only be finished with Session Present, so that session moves whole.
+	if stays && (isCleanStart || !s.PacketIDs.hasOpenQoS2()) {
+		s.sendPreview(c, to, rounds)
 		answered()
 		return
 	}
@@ -193,6 +219,7 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	s.streak = streakOf(cl.states)
 	s.heard = s.t.rt.Mono()
 	s.probe = nil
+	before := s.header.ConnectTime
 	merged, inherited := s.takeOver(cl, resumed)
 	if inherited != nil && !inherited.isOwn() {
 		s.PacketIDs.replace(inherited)
@@ -200,9 +227,17 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	for _, st := range merged {
 		s.PacketIDs.reserve(st)
 	}
+	mustSubscribe := s.openPreviews(cl, before)
+	s.repeatsBefore = 0
+	if cl.TakesPreviews && s.roams() && (cl.incomplete || s.t.network.Directory().AnyAway()) {
+		s.repeatsBefore = s.t.rt.Wall()
+	}
 	inNetwork := s.t.network.Joined() || s.header.Merged != 0
 	if inNetwork && s.hasQoS2() {
 		s.PacketIDs.scatter()
+	}
+	if mustSubscribe {
+		return false
 	}
 	// The session has filters of another device with this client id, and none that were subscribed
 	// here. With Session Present, this device might never subscribe.
@@ -238,6 +273,14 @@ func (s *Device) lacksListedTopic() bool {
 }
 
 func (s *Device) acceptLate(st *sessionState) {
+	if st.Preview {
+		s.addPreview(st)
+		if p := s.previewOf(st.from.Broker()); p != nil {
+			s.takeShared([]*sessionState{p})
+		}
+		s.awaitSubscriptions()
+		return
+	}
 	s.dropPresumed(st)
 	s.history.mergeEnded(st)
 	added, isMerged := s.mergeLate(st)
@@ -252,6 +295,15 @@ func (s *Device) acceptLate(st *sessionState) {
 	}
 }
 
-func (s *Device) completePull(*pull, roaming.Route) {}
+// completePull tells the sender of a preview which of its filters the client has unsubscribed.
+func (s *Device) completePull(p *pull, to roaming.Route) {
+	if x := s.previewOf(to.Broker()); x != nil {
+		for filter, at := range s.history.ended {
+			if x.byFilter[filter] != nil {
+				p.Ended[filter] = at
+			}
+		}
+	}
+}
 
 func (s *Device) pulled(*pull) { s.PacketIDs.forgetAll() }

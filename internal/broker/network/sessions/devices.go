@@ -193,7 +193,9 @@ func (t *Devices) newClaim(c *conn.Conn, r Request) *claim {
 		x.beaten = s.header.latest()
 		x.Born = s.header.Born
 		x.Native = s.header.native()
+		x.hasMoved = s.header.hasMoved()
 	}
+	t.describeForPreviews(&x.Claim, t.byClientID[c.ClientID])
 	for _, l := range t.directory.keptListings(x.ClientID, x.Login) {
 		x.beaten = max(x.beaten, l.ConnectTime)
 	}

@@ -42,7 +42,7 @@
 // session has then left (departure.go): it still gets what is published, and keeps it until the
 // successor has stored it. The successor merges the states (takeover.go), and answers each with a
 // pull (arrival.go). Every claim, even one that is repeated when a link opens, starts this exchange
-// again, so no session message needs to be resent.
+// again, so no session message needs to be resent. An MQTT session's first move is in preview.go.
 //
 // For the order, a session has a list of sources. Its own durable subscription is frozen (it gets
 // no published messages), and takes the sources' messages one source after another. Meanwhile a

@@ -24,6 +24,9 @@ func (s *Device) takeNeighboursBacklog(filter string) {
 	if l == nil || l.Taken || !slices.ContainsFunc(s.t.directory.keptFor(l), hasMessages) {
 		return
 	}
+	if s.previewOf(l.peer) != nil && !s.t.directory.isAbsent(l.peer) {
+		return // that neighbour hands the messages over itself
+	}
 	st := s.t.newKeptState(l)
 	st.addBacklog(l, sub)
 	s.addLivePart(sub, part{AwaitsCopy: true})

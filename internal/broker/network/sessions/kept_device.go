@@ -153,7 +153,12 @@ func (s *Device) succeed(cl *claim, resumed bool) (present bool) {
 }
 
 func (s *Device) acceptKept(st *sessionState) {
-	for _, sub := range s.takeKeptFilters([]*sessionState{st}, false) {
+	s.startAdded(s.takeKeptFilters([]*sessionState{st}, false))
+}
+
+// startAdded makes subscriptions that the client has not asked for here receive messages.
+func (s *Device) startAdded(added []*Subscription) {
+	for _, sub := range added {
 		if s.conn != nil {
 			s.front.Added(sub)
 		} else {

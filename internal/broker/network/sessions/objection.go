@@ -102,6 +102,9 @@ func (s *session) hasOwnObjection() bool {
 	if s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
 		return true
 	}
+	if s.sharesFilterBeforeCleanStart() {
+		return true
+	}
 	for _, sub := range s.subscriptions {
 		if s.t.isCutOff(sub) {
 			return true
@@ -146,6 +149,7 @@ func (h *history) askLater() {
 		h.asking = nil
 		h.askLater()
 		asked := h.asking
+		s.previews.all = nil // the sessions that still exist answer the claim with new ones
 		echoed := func(incomplete bool) {
 			// Another timer means that the session has connected, left or ended meanwhile.
 			if h.asking == asked && !incomplete && !s.hasOwnObjection() && !s.t.rt.Stopping() {

@@ -83,6 +83,12 @@ func (p *PacketIDs) Flights() []*Flight {
 // InFlight reports whether an unfinished delivery has that packet id.
 func (p *PacketIDs) InFlight(id uint16) bool { return p.flights[id] != nil }
 
+// hasOpenQoS2 reports whether an exchange of QoS 2 is unfinished, in either direction.
+func (p *PacketIDs) hasOpenQoS2() bool {
+	isQoS2 := func(f *Flight) bool { return f.QoS == 2 }
+	return len(p.received) > 0 || slices.ContainsFunc(p.Flights(), isQoS2)
+}
+
 // Begin assigns an unused packet id to a delivery; the caller must ensure that one exists. At QoS
 // 2, the PUBLISH must wait for WhenStored.
 func (p *PacketIDs) Begin(filter string, qos uint8, m *message.Message) *Flight {

@@ -76,7 +76,7 @@ func (s *session) freeze() {
 	for _, sub := range s.durableSubscriptions() {
 		all, times := s.durablesOf(sub)
 		for i, d := range all {
-			d.Frozen = times[i] != livePart || isSuperseded || isEnding
+			d.Frozen = times[i] != livePart || isSuperseded || (isEnding && s.departure.moves(sub))
 			d.IsPart = d.Key.Name != sub.Durable
 			d.SetSpareAfter(spareAfter)
 			if h.left() {
@@ -147,9 +147,13 @@ func (s *session) deleteParts(sub *Subscription) {
 	}
 }
 
-// isEmpty reports whether the session's durable subscriptions have no messages.
+// isEmpty reports whether the session's durable subscriptions have no messages. The filters that
+// stay behind in a divided session do not count.
 func (s *session) isEmpty() bool {
 	for _, sub := range s.durableSubscriptions() {
+		if d := s.departure; d != nil && d.pull != nil && !d.moves(sub) {
+			continue
+		}
 		all, _ := s.durablesOf(sub)
 		if slices.ContainsFunc(all, func(d *dest.Durable) bool { return !isDrained(d) }) {
 			return false

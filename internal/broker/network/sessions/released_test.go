@@ -72,3 +72,9 @@ func TestTheSessionsOfSubscribersKeepTheirBytes(t *testing.T) {
 		t.Errorf("the prefixes are %q, want %q", jmsRecords, want)
 	}
 }
+
+func TestPreviewsAndDividedSessionsKeepTheirBytes(t *testing.T) {
+	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "follows":2, "divided":true}`)
+	golden.JSON[sessionMessage](t, `{"clientId":"D",
+		"offer":{"stamp":2, "preview":true, "moved":true}}`)
+}

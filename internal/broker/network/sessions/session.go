@@ -36,6 +36,7 @@ type session struct {
 	subscriptions map[string]*Subscription // by filter
 	history       history
 	telling       loop.Timer // repeats the claim after an unsubscribe
+	previews      previews   // only in MQTT
 
 	// At most one of arrival and departure is set.
 	arrival   *arrival
@@ -210,6 +211,7 @@ func (s *session) Unsubscribe(filter string) {
 		s.save()
 	}
 	s.tellEarlierBrokers()
+	s.reviewPreviews(filter)
 }
 
 func (s *session) remove(sub *Subscription) {

@@ -83,6 +83,11 @@ type sessionState struct {
 	Gap *pullGap `json:"doubt,omitempty"`
 	// Stays means that the session has not left, because the claim's user must be checked first.
 	Stays bool `json:"stays,omitempty"`
+	// Preview means that the MQTT session has not left for this claim, which may be another device's.
+	// Taken then says whether it has left for an earlier claim.
+	Preview bool `json:"preview,omitempty"`
+	// Moved, in the state of an MQTT session that has ended, means that the session had moved before.
+	Moved bool `json:"moved,omitempty"`
 	// Owner is the encoded access.Owner of the subscription, in Kept and Yield messages.
 	Owner string `json:"owner,omitempty"`
 	// Lost, in a Kept message, is how long ago the absent neighbour could last receive a message.
@@ -99,6 +104,7 @@ type sessionState struct {
 	from roaming.Route // zero for the state of this broker's own session
 	// backlogs has the kept messages, in a state that this broker has built from its listings.
 	backlogs []backlog
+	byFilter map[string]*Subscription // Subscriptions, in a preview that this broker keeps
 }
 
 func (st *sessionState) isOwn() bool { return st.from.Path == nil }
@@ -137,7 +143,8 @@ type pull struct {
 	Only   *source `json:"only,omitempty"`
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
-	// Ended says when the client last unsubscribed the filters in To that it has subscribed again.
+	// Ended says when the client last unsubscribed the filters in To that it has subscribed again,
+	// and those of the receiver's preview.
 	Ended map[string]roaming.ConnectTime `json:"ended,omitempty"`
 	// Gap, in Subscribers, says which messages get the redelivered flag.
 	Gap *pullGap `json:"doubt,omitempty"`

@@ -66,8 +66,8 @@ func (t *table) onMessage(m *sessionMessage, from roaming.Route) (valid bool) {
 		m.State.from = from
 		t.onState(m.State, cl, s)
 	case s == nil:
-	case m.Pull != nil && s.departure != nil: // else the client has returned meanwhile
-		s.departure.onPull(m.Pull, from)
+	case m.Pull != nil:
+		s.onPull(m.Pull, from)
 	case m.Progress != nil && s.arrival != nil:
 		s.arrival.onProgress(m.Progress)
 	}
@@ -82,8 +82,11 @@ func (t *table) onState(st *sessionState, cl *claim, s *session) {
 	switch {
 	case cl != nil && len(cl.states) < maxStates:
 		cl.states = append(cl.states, st)
+		cl.hasMoved = cl.hasMoved || st.Moved
 		// A peer's clean start must not end a session here that the peer may not act on.
-		if s != nil || t.byClientID[cl.ClientID] == nil {
+		mayAct := s != nil || t.byClientID[cl.ClientID] == nil
+		mayBeOtherDevice := st.Preview || (cl.IsSeparate && st.from.MayJoinTwins)
+		if mayAct && (cl.hasMoved || !mayBeOtherDevice) {
 			cl.Born = max(cl.Born, min(st.Born, cl.ConnectTime))
 		}
 	case s != nil && !s.header.left() && !st.Stays:

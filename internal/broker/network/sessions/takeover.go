@@ -83,7 +83,7 @@ func compareStates(a, b *sessionState) int {
 // usableStates returns the states of sessions that still exist and that no clean start has ended.
 func (s *session) usableStates(x *claim) (usable []*sessionState) {
 	for _, st := range x.states {
-		if st.Expiry > 0 && st.ConnectTime >= x.Born && s.accepts(st) {
+		if st.Expiry > 0 && st.ConnectTime >= x.Born && !st.Preview && s.accepts(st) {
 			usable = append(usable, st)
 		}
 	}
@@ -211,7 +211,7 @@ func (s *session) merge(st *sessionState) (added []*Subscription) {
 func (s *session) onLateState(st *sessionState) {
 	switch h := &s.header; {
 	case st.Expiry == 0 || st.ConnectTime >= h.ConnectTime || !s.accepts(st):
-	case st.ConnectTime < h.Born: // a clean start has ended that session; tell its broker
+	case st.ConnectTime < h.Born && !st.Preview: // tell its broker that a clean start has ended it
 		s.t.network.Answer(st.from, s.claim())
 	default:
 		s.client.acceptLate(st)

@@ -69,7 +69,9 @@ func (s *Device) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 		silence := s.t.rt.Mono() - s.heard
 		return silence+twinMargin < c.Age
 	}
-	return c.State == roaming.Connecting && s.nextRound(from) >= suspectRounds
+	// If both brokers have a session with filters, and neither has moved, one takeover is enough.
+	isReturning := c.IsSeparate && s.claim().IsSeparate && s.mayBeOtherDevice(c, from)
+	return c.State == roaming.Connecting && (isReturning || s.nextRound(from) >= suspectRounds)
 }
 
 // nextRound returns how many takeovers in a row there would be between this broker and the broker
