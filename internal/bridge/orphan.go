@@ -33,6 +33,8 @@ type Proxy = network.NetworkDurable
 type Orphan struct {
 	Proxy
 	Why string
+	// PeerIsRemoved means that the peer has left the network for good.
+	PeerIsRemoved bool
 }
 
 // Orphans returns all orphans, oldest first.
@@ -45,9 +47,14 @@ func (m *Manager) Orphans() (all []Orphan) {
 		if s := m.sessionToPeerOf(&p); s != nil {
 			p.PeerName = s.Peer().Name // an imported subscription has none yet
 		}
-		all = append(all, Orphan{p, why})
+		all = append(all, Orphan{p, why, m.isRemoved(p.Peer)})
 	}
 	return all
+}
+
+func (m *Manager) isRemoved(id message.BrokerID) bool {
+	peer := m.local.KnownPeer(id)
+	return peer.State == network.PeerRetired && peer.Cause == network.Removed
 }
 
 func (m *Manager) sessionToPeerOf(p *network.NetworkDurable) *session.Session {
@@ -107,7 +114,7 @@ func (o *orphans) Reason(p *network.NetworkDurable) string {
 	}
 	peer := m.local.KnownPeer(p.Peer)
 	// The successor of a replaced peer takes its subscriptions over.
-	if peer.State == network.PeerRetired && peer.Cause == network.Removed {
+	if m.isRemoved(p.Peer) {
 		return p.PeerName + " is retired"
 	}
 	if p.Unlisted {

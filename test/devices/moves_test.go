@@ -350,6 +350,37 @@ func TestHandOverMovesAnOfflineSession(t *testing.T) {
 	d.expect("stored", "kept", "later")
 }
 
+func TestHandOverBetweenOneWayConnectorsLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
+	start := func(name string, port, peerPort int) *broker.Broker {
+		uri := fmt.Sprintf("static:(tcp://127.0.0.1:%d)?maxReconnectDelay=1000", peerPort)
+		return broker.Start(t, broker.Hopwire, broker.Options{Name: name, Port: port, Persistent: true,
+			Protocols: []string{"mqtt"}, Attributes: `roamingClients="true" followDurableTimeout="2000"`,
+			Connectors: []broker.Connector{{Name: name, URI: uri}}})
+	}
+	portA, portB := broker.FreePort(t), broker.FreePort(t)
+	a, b := start("a", portA, portB), start("b", portB, portA)
+	d := &traveller{t: t, id: "sleeper"}
+	d.connect(b)
+	d.subscribe("cmd", 2)
+	d.awaitRoute(a, "cmd")
+	awaitNoBacklog(t, a, b)
+	d.conn.Disconnect(uint(wait.Timeout.Milliseconds()))
+	b.Stop()
+	publish(t, a, "cmd", "kept")
+
+	cmd := broker.Command(t, "hand-over", "activemq.xml")
+	cmd.Dir = b.Dir()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("hopwire hand-over: %v\n%s", err, out)
+	}
+	awaitNone(t, a, wait.Timeout, "a subscription for b", func(s manage.Subscription) bool {
+		return s.Peer != ""
+	})
+	d.connect(a)
+	d.expect("kept")
+}
+
 func TestASessionThatIsLargerThanOneCommandFollowsItsDevice(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t)

@@ -467,7 +467,7 @@ func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMa
 	for l, repeated := range p.listings {
 		if m.Begins {
 			p.listings[l] = false
-		} else if m.Ends && !repeated && l.copy == nil {
+		} else if m.Ends && !repeated && l.copy == nil && !d.isUndeliverable(l) {
 			outdated = append(outdated, l)
 		}
 	}
@@ -495,6 +495,9 @@ func (d *directory) ofReplacedPeers() (all []*listing) {
 
 func (d *directory) onHolds(peer message.BrokerID, m *sessionMessage) {
 	l := d.byClientID[m.ClientID][listingKey{peer, m.Holds.Topic, m.Holds.Group}]
+	if l != nil && m.Holds.Gone && d.isUndeliverable(l) {
+		return
+	}
 	if l != nil && (m.Holds.Gone || l.Login != m.Login) {
 		d.remove(l)
 		l = nil
@@ -524,6 +527,14 @@ func (d *directory) onHolds(peer message.BrokerID, m *sessionMessage) {
 		l.Taken = false
 		d.putListing(l)
 	}
+}
+
+// isUndeliverable reports whether this broker keeps messages for a session that has left a
+// neighbour, and has no link that forwards to that neighbour. That happens during a hand-over if
+// connectors are one-way. The listing must then outlast its session, so that the successor gets the
+// messages and the network durable subscription ends with the neighbour.
+func (d *directory) isUndeliverable(l *listing) bool {
+	return d.t.outlivesBrokers() && l.Left && !d.t.network.Forwards(l.peer) && len(d.keptFor(l)) > 0
 }
 
 func (d *directory) add(l *listing) {

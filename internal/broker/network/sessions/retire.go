@@ -129,6 +129,9 @@ func (t *table) adoptFrom(peer message.BrokerID) {
 	}
 	d.reviewSoon(peer)
 	if !t.mayAdoptFrom(peer) {
+		if t.mayAdopt() { // the hand-over has moved these sessions, but not what is kept here
+			d.feedGroups(slices.DeleteFunc(d.listingsOf(peer), func(l *listing) bool { return !l.Left }))
+		}
 		return
 	}
 	var adopted []string
