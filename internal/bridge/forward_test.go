@@ -208,7 +208,11 @@ func TestARefusedForwardSuspendsOnlyItsDestination(t *testing.T) {
 		for range 8 {
 			w.deliver("queue://Q", 1, text("Q", 1))
 			w.answerAll(c.x)
-			same(t, "local broker", w.local.take(), []string{"returned queue://Q 1"})
+			calls := []string{"returned queue://Q 1"}
+			if c.want == message.RemoteDenied { // message groups must find other consumers
+				calls = slices.Insert(calls, 0, "wake queue://Q")
+			}
+			same(t, "local broker", w.local.take(), calls)
 			v := verdict("Q")
 			if v.Reason != c.want || v.Wake != message.WakeAt {
 				t.Fatalf("verdict %+v", v)

@@ -213,9 +213,8 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.Cursors = cursors(n)
 	e.Bridge = bridgeFilter(n.one("networkBridgeFilterFactory"))
 	e.Groups = b.groups(n)
-	e.NetworkGroupLease = n.millis("networkGroupLease")
-	if e.NetworkGroupLease == 0 && n.has("networkGroupLease") {
-		e.NetworkGroupLease = policy.NoGroupLease
+	if n.has("networkGroupLease") { // an explicit lease costs more than the default, even if as long
+		e.NetworkGroupLease = cmp.Or(n.millis("networkGroupLease"), policy.NoGroupLease)
 	}
 	e.IgnoresGroupOrder = !n.bool("networkGroupOrder")
 	e.NetworkGroupStopWait = n.millis("networkGroupStopWait")

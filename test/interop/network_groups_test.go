@@ -73,6 +73,46 @@ func redeployGroupsConsumer(t *testing.T, a, b *broker.Broker) {
 	}
 }
 
+func TestEachGroupHasOneWorkerWithUneditedFiles(t *testing.T) {
+	need.Idle(t) // a peer that does not answer within seconds counts as unreachable
+	const groups, rounds = 40, 3
+	o := broker.Options{Name: "b", Persistent: true, Flags: []string{"--one-hop"}}
+	b := broker.Start(t, broker.Hopwire, o)
+	o.Name = "a"
+	o.Connectors = []broker.Connector{{Name: "ab", URI: broker.Static(b),
+		Attributes: `duplex="true" decreaseNetworkConsumerPriority="true"`}}
+	a := broker.Start(t, broker.Hopwire, o)
+	d := jms.Start(t, jms.V5)
+	conns := []*jms.Conn{d.Connect(a.URL()), d.Connect(b.URL())}
+	workers := []*jms.Consumer{conns[0].Consumer("queue://G"), conns[1].Consumer("queue://G")}
+	a.WaitConsumers("G", 2, wait.Timeout)
+	b.WaitConsumers("G", 2, wait.Timeout)
+
+	// Half of the groups begin on each broker, and every group is sent to both.
+	for i := range groups * rounds {
+		group := fmt.Sprint("customer-", i%groups)
+		for j := range conns {
+			conns[(i+j)%len(conns)].Put(jms.SendOptions{Dest: "queue://G", Body: group,
+				Props: map[string]string{"JMSXGroupID": "string:" + group}})
+		}
+	}
+	wait.For(t, wait.Timeout, "all messages", func() (string, bool) {
+		total := workers[0].Count() + workers[1].Count()
+		return fmt.Sprint(total), total == groups*rounds*len(conns)
+	})
+	var held []int
+	for _, w := range workers {
+		own := map[string]bool{}
+		for _, m := range w.Wait(w.Count(), wait.Timeout) {
+			own[m.Body] = true
+		}
+		held = append(held, len(own))
+	}
+	if held[0]+held[1] != groups || slices.Min(held) == 0 {
+		t.Errorf("the workers hold %v groups, want %d in all, and some for each", held, groups)
+	}
+}
+
 func TestGroupsInARoamingTriangle(t *testing.T) {
 	need.Idle(t) // a peer that does not answer within seconds counts as unreachable
 	brokers := broker.StartRoamingTriangle(t, broker.Options{Persistent: true}, 5*time.Millisecond)

@@ -8,8 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/script"
+	"hopwire/test/kit/must"
 )
 
 const (
@@ -150,6 +153,46 @@ func TestGroupsKeepTheirOrderWhileALinkIsSilent(t *testing.T) {
 				return out
 			}
 			r.run()
+		})
+	}
+}
+
+// The shops of a hub use the same queue and the same group ids, with or without workers of their
+// own, and the hub has a worker too.
+func TestAShopsGroupsCostTheOtherShopsNothingWithOneHop(t *testing.T) {
+	for _, hasWorkers := range []bool{false, true} {
+		t.Run(fmt.Sprint("shops have workers: ", hasWorkers), func(t *testing.T) {
+			s := script.New(script.Options{})
+			play := func(format string, args ...any) string {
+				return must.Get(s.Play(fmt.Sprintf(format, args...)))(t)
+			}
+			play("broker hub\nsub hub Q as central")
+			var shops []string
+			for i := range network.HubLinks { // a smaller hub tells every shop of each new consumer
+				shops = append(shops, fmt.Sprint("shop", i))
+			}
+			shops = append(shops, "a")
+			for _, shop := range shops {
+				play("broker %s\nlink %[1]s=hub ttl=1\nrun 1s", shop)
+				if hasWorkers {
+					play("sub %s Q as worker-%[1]s", shop)
+				}
+				play("run 1s\nsend %s Q n=8 groups=4 as till-%[1]s\nrun 1s", shop)
+			}
+			play("run 5s")
+			s.World().Tap(func(from, to string, command any) {
+				_, isKeepAlive := command.(*message.KeepAliveInfo)
+				if !isKeepAlive && from == "hub" && strings.HasPrefix(to, "shop") {
+					t.Errorf("%s gets %+v", to, command)
+				}
+			})
+			play("send a Q n=40 groups=20 every=50ms as till-a\nrun 5s")
+			play("sub a Q as extra\nsend a Q n=40 groups=40 as till-a\nrun 5s\nclose extra\nrun 5s")
+			play("restart a\nrun 5s\nsend a Q n=8 groups=4 as next-till\nrun 1m")
+			want := fmt.Sprint(8*len(shops) + 40 + 40 + 8)
+			if got := play("unique"); !strings.Contains(got, want) {
+				t.Errorf("want %s messages: %s", want, got)
+			}
 		})
 	}
 }

@@ -230,8 +230,13 @@ func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
 	reason = cmp.Or(reason, reasonOf(x))
 	s.settle(p.sub, p.ref, network.Returned)
 	s.counters.Add(reason)
-	if s.suspended.refuse(dest, reason, x.Error(), s.group.env.Mono()) {
+	wasProbe := s.suspended[dest] != nil && s.suspended[dest].probing
+	isFirst := s.suspended.refuse(dest, reason, x.Error(), s.group.env.Mono())
+	if isFirst {
 		s.emit(Event{Kind: ForwardRefused, Destination: dest, Reason: reason, Text: x.Error()})
+	}
+	if (isFirst || wasProbe) && reason == message.RemoteDenied && dest.Kind == message.Queue {
+		s.wakeAll(dest) // The message groups that went to the peer need other consumers.
 	}
 }
 

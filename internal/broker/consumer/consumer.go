@@ -397,7 +397,8 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	}
 	c.countInSlowStart()
 	d.CountDispatched()
-	if m.GroupID != "" && d.LeasesGroups() {
+	// Advertising a group costs every peer a command, so it needs a setting.
+	if m.GroupID != "" && d.LeasesGroups() && !d.LeasesGroupsByDefault() {
 		c.takeGroup(m.GroupID)
 	}
 	// As in ActiveMQ, JMSXGroupFirstForConsumer is set only where consumers compete for the group.

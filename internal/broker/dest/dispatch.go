@@ -63,8 +63,8 @@ func (d *Destination) ConsumersChanged() {
 	}
 }
 
-// defaultGroupLease is the networkGroupLease that roamingClients gives a queue whose policy has
-// none. It outlasts a quick restart.
+// defaultGroupLease is the networkGroupLease of a queue whose policy has none. It outlasts a quick
+// restart.
 const defaultGroupLease = 10 * time.Second
 
 // LeasesGroups reports whether each message group of the queue has one owner in the whole network.
@@ -72,10 +72,16 @@ func (d *Destination) LeasesGroups() bool { return d.GroupLease() > 0 && d.Durab
 
 // GroupLease returns how long an unreachable owner keeps a message group, if LeasesGroups.
 func (d *Destination) GroupLease() time.Duration {
-	if d.r.rt.Roaming && d.Policy.NetworkGroupLease == 0 && d.Name.Kind == message.Queue {
+	hasOwners := d.r.rt.Roaming || d.r.GroupsHaveOwners
+	if hasOwners && d.Policy.NetworkGroupLease == 0 && d.Name.Kind == message.Queue {
 		return defaultGroupLease
 	}
 	return d.Policy.NetworkGroupLease
+}
+
+// LeasesGroupsByDefault reports whether LeasesGroups is true although no setting asks for it.
+func (d *Destination) LeasesGroupsByDefault() bool {
+	return d.r.GroupsHaveOwners && d.Policy.NetworkGroupLease == 0 && d.LeasesGroups()
 }
 
 // queueHost is a Destination in its role as queue.Host.

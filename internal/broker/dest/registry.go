@@ -58,6 +58,9 @@ type Registry struct {
 	Events Events
 	Memory *usage.Usage // of the whole broker
 	Temp   TempStore
+	// GroupsHaveOwners means that message groups have one owner in the network even without
+	// roamingClients or a networkGroupLease. Package network/groups sets it.
+	GroupsHaveOwners bool
 
 	rt      *core.Runtime
 	cfg     Config

@@ -57,6 +57,8 @@ type Cursor struct {
 	// Ungrouped means that the subscriber decides by itself which message groups it takes. The queue
 	// never makes it the owner of a group.
 	Ungrouped bool
+	// YieldsGroups means that an Ungrouped subscriber leaves a group to a bridge that owns it.
+	YieldsGroups bool
 	// Gate, if not nil, is asked after Subscriber.Gate. It applies to this queue alone.
 	Gate func() message.Decision
 

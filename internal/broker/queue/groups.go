@@ -188,15 +188,35 @@ func (q *Queue) CloseGroup(id string) {
 	q.retryFreedGroups()
 }
 
+// CloseGroupsOf makes all message groups of a cursor unowned.
+func (q *Queue) CloseGroupsOf(c *Cursor) {
+	q.groups.closeAllOf(c)
+	q.retryFreedGroups()
+}
+
+// ConsumersGroups returns the ids of the message groups that local consumers own, in no order. It
+// returns none if the queue keeps only the groups' buckets.
+func (q *Queue) ConsumersGroups() (ids []string) {
+	for key, x := range q.groups.of {
+		if !x.owner.Network && q.groups.key(key) == key {
+			ids = append(ids, key)
+		}
+	}
+	return ids
+}
+
 // decideGroup refuses an entry whose group has another owner. Exclusive consumers are exempt,
 // because that owner receives nothing while one is active.
 func (q *Queue) decideGroup(c *Cursor, e *Entry) message.Decision {
 	m := e.Message
-	if m.GroupID == "" || m.GroupSequence == 1 || c.Ungrouped {
+	if m.GroupID == "" || m.GroupSequence == 1 || (c.Ungrouped && !c.YieldsGroups) {
 		return message.Decision{}
 	}
 	o := q.groups.owner(m.GroupID)
 	if o == nil || c.actsFor(o) || c.Exclusive.On || o.Network && o.passed(e) {
+		return message.Decision{}
+	}
+	if c.Ungrouped && !o.Network { // the queue's Order decides between a route and a consumer
 		return message.Decision{}
 	}
 	if owner, relays := o.Sub.(Relay); relays && owner.Declines(e) {

@@ -258,15 +258,14 @@ var policyAttributes = []Attribute{
 	attr("strictOrderDispatch", Bool, "false", Supported,
 		"fills the prefetch of a queue's oldest consumer or bridge first, instead of taking turns"),
 	attr("useConsumerPriority", Bool, "true", Supported, "serves consumers of higher priority first"),
-	attr("networkGroupLease", Millis, "0", Supported, "gives a message group one owner in the whole "+
-		"network. An owner that cannot be reached keeps its groups this long. 0 turns it off. "+
-		"With roamingClients the default is 10000").own().
-		from(0),
+	attr("networkGroupLease", Millis, "10000", Supported, "how long a consumer that cannot be "+
+		"reached keeps its message groups. With 0, each broker chooses a group's consumer by itself").
+		own().from(0),
 	attr("networkGroupOrder", Bool, "true", Supported, "with roamingClients, keeps the order of a "+
 		"message group whose sender alternates between brokers. With false, no send waits for other "+
 		"brokers, and each group still has one consumer").own(),
 	attr("networkGroupStopWait", Millis, "0", Supported, "how long a message group waits for its "+
-		"earlier messages on a broker that was stopped cleanly. It needs a networkGroupLease. With 0, "+
+		"earlier messages on a broker that was stopped cleanly. With 0, "+
 		"the group waits no longer than after a crash").own().from(0),
 	attr("networkPullWait", Millis, "30000", Supported, "with roamingClients, the longest time for "+
 		"which receiveNoWait waits while the other brokers are asked for a message. With 0, they are "+

@@ -52,9 +52,9 @@ var forwardingReasons = []ReasonText{
 	{GroupElsewhere, "the message group may belong to another broker",
 		"free capacity on the route to that broker, close the group's consumer, or wait for the" +
 			" group's earlier messages or for networkGroupLease to pass",
-		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind this" +
-			" consumer or bridge, or cannot be reached. With or without it, this message or one before it" +
-			" may [wait for the other brokers](network-rules.md#group-leases)."},
+		"The [group's owner](../networks/routing.md#message-groups) is not behind this consumer or" +
+			" bridge, or cannot be reached. Or this message or one before it" +
+			" [waits for the other brokers](network-rules.md#group-leases)."},
 	{ConsumerMoved, "the peer's consumers have failed over to this broker",
 		"connect another consumer on the peer, or close one here",
 		"This is detected with `monitorConnectionSplits`."},

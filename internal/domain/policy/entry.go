@@ -72,9 +72,8 @@ type Entry struct {
 	// ForgetsDeliveries is set by an explicit persistJMSRedelivered="false". As in ActiveMQ, no
 	// message is then marked as redelivered after a restart.
 	ForgetsDeliveries bool
-	// NetworkGroupLease, if positive, gives each message group one owner in the whole network. It is
-	// how long an unreachable owner keeps the group. With the default, 0, each broker chooses
-	// independently, unless it has roamingClients. NoGroupLease overrides that too.
+	// NetworkGroupLease is how long the owner of a message group keeps it while it cannot be reached.
+	// 0 selects the default. With NoGroupLease, each broker chooses a group's consumer independently.
 	NetworkGroupLease time.Duration
 	// IgnoresGroupOrder is set by networkGroupOrder="false". No send then waits for other brokers, and
 	// the messages of a group that are sent to different brokers may change places.

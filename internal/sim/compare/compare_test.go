@@ -100,6 +100,19 @@ func TestVirtualTopicsNeedNoRoamingClients(t *testing.T) {
 	}
 }
 
+// orderOfSends is the difference in message groups that only roamingClients removes.
+const orderOfSends = "order across connections in a queue"
+
+func TestAGroupHasOneConsumerWithoutRoamingClients(t *testing.T) {
+	s := Search{NoRoaming: true, Features: []Feature{Groups, Closing, Transactions, Hubs, Distances}}
+	s.First, s.Seeds = seeds(t)
+	for _, f := range s.Run(t.Context()).Findings {
+		if f.Kind != orderOfSends {
+			t.Errorf("%s in the seeds %v; the first, shrunk:\n%s", f.Kind, f.Seeds, f.Transcript)
+		}
+	}
+}
+
 func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
 	for kind, features := range map[string][]Feature{
 		"answer to connect":                 {ClientIDs},
@@ -108,7 +121,7 @@ func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
 		"missing in a durable subscription": {Durables},
 		"missing in a subscription":         {Topics},
 		"repeat in a durable subscription":  {Durables},
-		"split group":                       {Groups},
+		orderOfSends:                        {Groups},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

@@ -38,6 +38,9 @@ const (
 	// a spoke. The wait only spares a spoke the carriesCommand.
 	roleWait     = 5 * time.Second
 	maxReachHops = 64
+	// answerTime is how long a message waits for the first answer before it goes to another consumer
+	// than its message group's.
+	answerTime = 3 * time.Second
 )
 
 // Origin is the broker to which a message was sent.
@@ -197,6 +200,25 @@ func (d *Distances) keepSource(l *Link) {
 // Distances.Answered.
 func (l *Link) Reaches(origin Origin, queue message.Destination) bool {
 	return l.askReach(firstQuery(origin, queue))
+}
+
+// AwaitsReach is like Reaches, but reports whether the answer may still be on its way. A denial is
+// never sent, so that ends after answerTime, which notifies Distances.Answered.
+func (l *Link) AwaitsReach(origin Origin, queue message.Destination) bool {
+	q := firstQuery(origin, queue)
+	isReached := l.askReach(q)
+	asked, rt := l.reach.asked[q], l.table.rt
+	if isReached || asked == nil {
+		return false
+	}
+	if !asked.wasAwaited {
+		asked.wasAwaited = true
+		rt.After(answerTime, func() {
+			asked.isOverdue = true
+			l.table.Distances.Answered.Notify(queue)
+		})
+	}
+	return !asked.isOverdue
 }
 
 // MayReach is Reaches without a query. It is true if the peer has not been asked yet.

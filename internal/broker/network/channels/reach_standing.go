@@ -45,6 +45,8 @@ type ownQuery struct {
 	round     int // standingQueries.round when it was sent
 	isReached bool
 	isUsed    bool // its answer has been read since the last sweep
+	// wasAwaited and isOverdue are the state of Link.AwaitsReach.
+	wasAwaited, isOverdue bool
 }
 
 // peerQuery is a peer's query, with this broker's latest answer.

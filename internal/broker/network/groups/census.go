@@ -58,6 +58,8 @@ type census struct {
 	isForDeferred bool
 	hasAnswered   map[message.BrokerID]bool
 	hasConsumers  map[message.BrokerID]bool
+	// hidesOwners has the brokers with consumers that do not report which groups those have.
+	hidesOwners []message.BrokerID
 }
 
 // covers reports whether the census asks about a group, and began after the time s.
@@ -195,6 +197,9 @@ func (o *order) begin() {
 			q.Held = append(q.Held, k)
 		}
 	}
+	if o.isDefault {
+		o.makeSparing(q)
+	}
 	if len(q.Sends) > 0 {
 		o.addClaims(q, c.askedAt)
 	}
@@ -209,6 +214,9 @@ func (o *order) end(c *census, a *answer) {
 	c.hasAnswered = make(map[message.BrokerID]bool, len(a.Reports))
 	for _, r := range a.Reports {
 		c.hasAnswered[r.Broker] = true
+	}
+	for _, spoke := range c.question.spared {
+		c.hasAnswered[spoke] = true
 	}
 	isIncomplete := a.IsIncomplete || (o.hasOwners && o.notePartiesOf(c, a))
 	if isIncomplete {
@@ -256,6 +264,9 @@ func (o *order) apply(c *census, reports []report) {
 		o.hearUnannounced(c, &r)
 		hasLeftovers = hasLeftovers || r.HasLeftovers
 		c.hasConsumers[r.Broker] = r.HasConsumers
+		if o.isDefault && r.HasConsumers && !r.HasOwners {
+			c.hidesOwners = append(c.hidesOwners, r.Broker)
+		}
 	}
 	for _, r := range reports {
 		isRouteOutdated := o.isRouteOutdated(r.Broker, r.Selectors)
@@ -329,6 +340,9 @@ func (o *order) update(k key, g *group, c *census, found []sighting) {
 func (o *order) nextByCensus(k key, g *group, c *census) (next message.BrokerID) {
 	if o.hasOwners && o.consumerOf(g) != nil {
 		return ""
+	}
+	if slices.Contains(c.hidesOwners, g.next) {
+		return g.next
 	}
 	oldest := never
 	if len(g.sightings) > 0 {

@@ -34,6 +34,8 @@ type command struct {
 	Markers []uint64 `json:"markers,omitempty"`
 	// HasSameAsked means that Question.Asked is omitted, as it equals that of the link's last query.
 	HasSameAsked bool `json:"same,omitempty"`
+	// OlderHops is the sender's distance from the nearest broker of level 7, or 0 (levels.go).
+	OlderHops *int `json:"older,omitempty"`
 
 	answeredQueue string // the queue that Answer is about; it is not sent
 }
@@ -57,6 +59,10 @@ type question struct {
 	// Selectors are the hashed selectors of the asker's consumers, by which a broker can tell that its
 	// route to the asker is outdated.
 	Selectors []selectorHash `json:"selectors,omitempty"`
+	// IsSparing means that the asker has default settings (sparing.go). Opens then has its oldest
+	// message of each group that one of its consumers may be about to get.
+	IsSparing bool        `json:"sparing,omitempty"`
+	Opens     []groupTime `json:"opens,omitempty"`
 
 	// Sends are the groups for which a sender waits, sorted. The other brokers lose their send grants
 	// for these groups and for the whole queue. With RecallsAll, they lose all their grants.
@@ -68,6 +74,11 @@ type question struct {
 	// Kept has the oldest stored message of each group on a broker that is stopping. noGroup stands
 	// for all groups.
 	Kept []groupTime `json:"kept,omitzero"`
+
+	// origins, unless nil, are the one-hop spokes from which all messages of Groups have come, and
+	// spared the other such spokes with consumers. Only the asker has them.
+	origins map[message.BrokerID]bool
+	spared  []message.BrokerID
 }
 
 type groupTime struct {
@@ -94,6 +105,8 @@ type neighbour struct {
 	wasAsked bool // this broker has sent it a query
 	// askedIn and askedOut are the Asked lists of the last queries from the neighbour and to it.
 	askedIn, askedOut []message.BrokerID
+	// olderHopsIn and olderHopsOut are the last OlderHops from the neighbour and to it.
+	olderHopsIn, olderHopsOut int
 }
 
 func queueNamed(name string) message.Destination {
@@ -137,6 +150,7 @@ func (t *Table) linkOpened(l *channels.Link) {
 	t.neighbours = append(t.neighbours, n)
 	t.byLink[l] = n
 	t.send(n, command{KnowsParts: true})
+	t.noteLevel(n)
 }
 
 func (t *Table) linkClosed(l *channels.Link) {
@@ -147,6 +161,7 @@ func (t *Table) linkClosed(l *channels.Link) {
 	}
 	delete(t.byLink, l)
 	lists.Remove(&t.neighbours, n)
+	t.reviewLevels()
 	t.noteRelink(nil)
 	for _, v := range n.awaitedBy {
 		if o := t.find(v.queue); o != nil && v.question.Asker == o.self() {
@@ -180,6 +195,8 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		t.noteRelink(nil)
 	}
 	switch {
+	case x.OlderHops != nil:
+		t.hearOfOlder(n, *x.OlderHops)
 	case x.IsRelinked:
 		// A broker sends IsRelinked only to brokers that have queried it. A peer without a permission for
 		// any queue with groups is never queried, and must not end the send grants of those queues.

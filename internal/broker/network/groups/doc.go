@@ -56,8 +56,12 @@
 //
 // # Modes
 //
-// A queue with a group lease, which roamingClients gives by default, has owners and follows rules 2
-// and 3. With roamingClients and an exclusive consumer, all its messages are one group.
+// A queue with a group lease has owners, and follows rules 2 and 3. With roamingClients and an
+// exclusive consumer, all its messages are one group.
+//
+// A queue has a lease even without a setting, unless the network has an older broker (levels.go).
+// That default costs less: its censuses spare some brokers (sparing.go), consumers advertise no
+// groups, a failed link holds up only the groups behind it, and outsiders get their share.
 //
 // Without a lease, each broker chooses the consumer for its own producers' messages, as in
 // ActiveMQ. Rule 2 then orders the messages from one broker. It applies only from a change of the

@@ -129,7 +129,7 @@ func (v *visit) begin(q *question, done func(*answer)) {
 
 func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	q := x.Question
-	if max(len(q.Groups), len(q.Held), len(q.Sends), len(q.Claims)-1) > maxAsked {
+	if max(len(q.Groups), len(q.Held), len(q.Opens), len(q.Sends), len(q.Claims)-1) > maxAsked {
 		return false
 	}
 	if x.HasSameAsked {
@@ -153,13 +153,18 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	if q.Kept != nil {
 		t.hearOfStop(x.Queue, q)
 	}
-	from.hasAsked = true
+	if !q.IsSparing || !from.isOneHop() { // else this broker's other links do not concern the asker
+		from.hasAsked = true
+	}
 	t.addPath(x.Queue, from.Peer)
 	t.addPath(x.Queue, q.Asker)
 	if d := t.Dests.Find(queueNamed(x.Queue)); d != nil {
 		// Without owners, a queue that has forwarded no message of a group has nothing to report.
-		if orderOf(d) != nil || (d.LeasesGroups() && (d.Queue.Len() > 0 || q.IsOneGroup)) {
+		if orderOf(d) != nil || (d.LeasesGroups() && (d.Queue.Len() > 0 || q.IsOneGroup || q.IsSparing)) {
 			o := t.open(d)
+			if q.IsSparing && q.Asker == from.Peer && len(q.Selectors) > 0 {
+				o.exits[from.Peer] = true // it has consumers, even if no route leads to them
+			}
 			o.hear(q)
 			v.refused = o.hearSends(q)
 		}
@@ -184,6 +189,7 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 		isAsked := slices.Contains(v.question.Asked, n.Peer)
 		switch {
 		case n == from, n.Peer == next.Asker, n.isOverdue, !n.shares(v.queue):
+		case next.IsSparing && !isAsked && t.spares(n, from, v):
 		case !next.AsksAll && !o.exits[n.Peer] && !o.entrances[n.Peer]:
 		case isHub && next.Kept == nil && t.isSpared(n, d, v.queue):
 			// The announcement of a stop goes to every spoke, because each may get a consumer during the
@@ -280,6 +286,7 @@ func (t *Table) finish(v *visit) {
 			own = o.report(v)
 		}
 		own.HasConsumers = len(d.Consumers) > 0
+		own.HasOwners = v.question.IsSparing && d.LeasesGroups()
 	}
 	own.HasNoPart = len(own.Sightings) == 0 && t.givesUpPart(d)
 	own.Grants = true

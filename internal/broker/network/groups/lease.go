@@ -18,14 +18,18 @@ type lease struct {
 	began   orderTime
 	buckets network.Buckets
 	// coversAll reserves all groups at first, because the broker may just have become owner of any.
+	// By default, a link that fails holds up only the groups that are known to be behind it.
 	coversAll bool
 }
 
 // leaseForStart gives the owners of groups time to link to a broker that has just started.
 func (o *order) leaseForStart() {
 	rt, length := o.t.Runtime, o.dest.GroupLease()
-	l := &lease{coversAll: rt.Roaming}
-	if rt.Roaming {
+	if o.isDefault && !o.t.Channels.Directory().AnyAway() {
+		return
+	}
+	l := &lease{coversAll: rt.Roaming || o.isDefault}
+	if l.coversAll {
 		length = min(length, time.Duration(channels.ForClients))
 	} else {
 		for i := range l.buckets {
@@ -50,11 +54,14 @@ func (o *order) leaseGroupsOf(c *queue.Cursor) {
 }
 
 func (o *order) leaseGroups(broker message.BrokerID, advertised network.Buckets) {
-	l := &lease{broker: broker, buckets: advertised, coversAll: true}
+	l := &lease{broker: broker, buckets: advertised, coversAll: !o.isDefault}
 	for k, g := range o.groups {
 		if g.next == broker || slices.Contains(g.holders(), broker) {
 			l.buckets.Add(bucketOf(k))
 		}
+	}
+	if o.isDefault && l.buckets == (network.Buckets{}) {
+		return
 	}
 	o.addLease(l, o.dest.GroupLease())
 	o.t.Runtime.After(relinkTime, func() {
@@ -69,7 +76,7 @@ func (o *order) leaseGroups(broker message.BrokerID, advertised network.Buckets)
 func (o *order) leaseForMissing(c *census, reports []report) {
 	left := min(relinkTime, o.dest.GroupLease()) - (o.t.Runtime.Mono() - o.t.linkChangedAt)
 	for _, broker := range o.expected {
-		if !c.hasAnswered[broker] && left > 0 {
+		if !c.hasAnswered[broker] && left > 0 && !o.isDefault {
 			o.addLease(&lease{broker: broker, coversAll: true}, left)
 		}
 	}
@@ -123,7 +130,7 @@ func (o *order) recheckLeasesOf(broker message.BrokerID) {
 func (o *order) endAnsweredLeases(c *census) {
 	o.endLeases(c.askedAt, func(l *lease) bool {
 		if l.broker == "" {
-			return o.t.Runtime.Roaming && !o.t.Channels.Directory().AnyAway()
+			return l.coversAll && !o.t.Channels.Directory().AnyAway()
 		}
 		// The broker's consumers keep their groups until the messages can reach them.
 		isCutOff := c.hasConsumers[l.broker] && !o.mayGoTo(l.broker, nil)

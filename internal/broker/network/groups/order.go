@@ -30,6 +30,8 @@ type order struct {
 	dest *dest.Destination
 	// hasOwners means that each group has one owner in the network, because the queue has a lease.
 	hasOwners bool
+	// isDefault means that the queue has owners although no setting asks for them; see doc.go.
+	isDefault bool
 	// isOneGroup means that all messages count as one group, for an exclusive consumer.
 	isOneGroup bool
 
@@ -60,7 +62,11 @@ type group struct {
 	askedAt   orderTime
 	began     time.Duration
 	sightings []sighting
-	movedAt   orderTime // when the oldest messages on other brokers last changed
+	// voidBefore is like censuses.voidBefore, for this group alone.
+	voidBefore orderTime
+	// spokes, unless nil, are the one-hop spokes from which all the group's messages here have come.
+	spokes  []message.BrokerID
+	movedAt orderTime // when the oldest messages on other brokers last changed
 
 	sentAt time.Duration // when a local producer last sent, while the group had no local consumer
 
@@ -81,14 +87,27 @@ type group struct {
 }
 
 func newOrder(t *Table, d *dest.Destination) *order {
-	o := &order{t: t, dest: d, hasOwners: d.LeasesGroups(), subscribers: newSubscribers(),
-		censuses: newCensuses(), parties: parties{others: map[message.BrokerID]party{}}}
+	o := &order{t: t, dest: d, subscribers: newSubscribers(), censuses: newCensuses(),
+		parties: parties{others: map[message.BrokerID]party{}}}
 	for _, c := range d.Queue.Cursors() {
 		o.addSubscriber(c)
 	}
+	o.start()
+	return o
+}
+
+// start begins to order the queue, at first or when it has gained or lost its owners.
+func (o *order) start() {
+	o.hasOwners = o.dest.LeasesGroups()
+	o.isDefault = o.dest.LeasesGroupsByDefault()
+	o.hadConsumer = len(o.dest.Consumers) > 0
 	o.leaseForStart()
 	o.restart(o.wantsOneGroup())
-	return o
+	if o.isDefault {
+		for _, id := range o.dest.Queue.ConsumersGroups() {
+			o.groups[o.keyOf(&message.Message{GroupID: id})] = &group{id: id, steadyFrom: o.voidBefore}
+		}
+	}
 }
 
 // wantsOneGroup returns the value for isOneGroup. It stays true between two exclusive consumers.
@@ -199,6 +218,7 @@ func (o *order) added(e *queue.Entry) {
 	if p.Group == noGroup {
 		return
 	}
+	isOnly := o.isDefault && !o.hasEntries(p.Group) && !o.mayHaveUnread(p.Group)
 	if o.isIndexed(e) {
 		o.enter(e, p)
 	}
@@ -212,6 +232,9 @@ func (o *order) added(e *queue.Entry) {
 	if path := e.Message.BrokerPath; !slices.Equal(g.path, path) {
 		g.path = path
 		g.steadyFrom = o.t.clock.next()
+	}
+	if o.isDefault {
+		o.noteArrival(g, e, isOnly)
 	}
 	if !isDueSoon {
 		return

@@ -54,6 +54,12 @@ func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
 	return owner
 }
 
+// hasGoneToOutsider reports whether the queue has given an entry's group to an outsider.
+func (o *order) hasGoneToOutsider(e *queue.Entry) bool {
+	c := o.dest.Queue.GroupOwner(e.Message.GroupID)
+	return c != nil && o.isOutsider(c)
+}
+
 // rank breaks the tie between brokers that both have a group. The order differs for each group.
 func rank(k key, broker message.BrokerID) uint64 {
 	const spread = 0x9e3779b97f4a7c15 // ids often differ only in their last letter
@@ -153,6 +159,9 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 	if o.isChosenByPeer(e) {
 		return -1
 	}
+	// Without a route to owners, the queue chooses between its consumers and the outsiders.
+	isRoute := func(c *queue.Cursor) bool { return c.Ungrouped }
+	outsidersCompete := o.isDefault && slices.ContainsFunc(ready, isRoute)
 	best, bestShare, hasAny := -1, 0.0, false
 	for i, c := range ready {
 		if c.Priority != ready[0].Priority {
@@ -163,7 +172,8 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 		}
 		share := max(*o.shareOf(c), o.lastShare)
 		winsTie := !c.Network // a local consumer saves a hop
-		if !o.isOutsider(c) && (!hasAny || share < bestShare || (share == bestShare && winsTie)) {
+		competes := outsidersCompete || !o.isOutsider(c)
+		if competes && (!hasAny || share < bestShare || (share == bestShare && winsTie)) {
 			best = i
 			bestShare = share
 			hasAny = true

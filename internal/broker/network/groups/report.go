@@ -20,6 +20,9 @@ type report struct {
 	Broker       message.BrokerID `json:"broker"`
 	Sightings    []sighting       `json:"sightings,omitempty"`
 	HasConsumers bool             `json:"consumers,omitempty"`
+	// HasOwners means that the queue has owners there. If not, an asker with default settings keeps
+	// sending a group to that broker once it has begun to.
+	HasOwners bool `json:"owners,omitempty"`
 	// Selectors are the hashed selectors of the broker's consumers, if it owns a queried group.
 	Selectors []selectorHash `json:"selectors,omitempty"`
 	// HasLeftovers means that the broker still has messages that were forwarded before the last change
@@ -143,12 +146,14 @@ func (g *group) holders() (all []message.BrokerID) {
 
 // hear updates the queue's state from another broker's query.
 func (o *order) hear(q *question) {
-	if q.IsOneGroup && !o.isOneGroup && o.hasOwners && len(o.dest.Queue.Cursors()) == 0 {
+	if q.IsOneGroup && !o.isOneGroup && o.hasOwners && !o.isDefault && len(o.dest.Queue.Cursors()) == 0 {
 		o.restart(true)
 	}
-	if o.hasOwners {
+	// Sparing censuses may leave out a broker without consumers, which therefore is never missed.
+	if o.hasOwners && (!o.isDefault || len(q.Selectors) > 0) {
 		o.hearOfParty(q.Asker)
 	}
+	o.hearOpens(q)
 	if q.HasChanged {
 		o.hearChange()
 	}

@@ -28,6 +28,8 @@ type Route interface {
 	// MayCarry reports whether the route can take an entry, now or later, if its consumers own the
 	// group.
 	MayCarry(d *dest.Destination, e *queue.Entry) bool
+	// UpdateGrouping sets Ungrouped and YieldsGroups of the route's cursor in a queue.
+	UpdateGrouping(d *dest.Destination, c *queue.Cursor)
 }
 
 func subscriptionOf(c *queue.Cursor) *network.Subscription { return c.Sub.(Route).Subscription() }
@@ -49,6 +51,7 @@ type subscribers struct {
 	hasMetPeers bool
 	leases      []*lease
 
+	hadConsumer     bool
 	consumerAddedAt orderTime
 	routeEndedAt    time.Duration
 	localShare      float64 // new groups given to the local consumers, per consumer
@@ -210,6 +213,8 @@ func (o *order) attached(c *queue.Cursor) {
 	if c.Network {
 		o.routeChanged(c)
 		o.recheckLeasesOf(brokerOf(c))
+	} else if o.isDefault && len(o.dest.Consumers) <= 1 {
+		o.noteFirstConsumer()
 	}
 	// Another broker may have an older exclusive consumer that has not been advertised yet.
 	if !c.Network && c == o.dest.Queue.ExclusiveOwner() {

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/broker/queue"
@@ -33,22 +34,25 @@ type wait struct {
 func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	p := o.PlaceOf(e)
 	choosesOwner := c.Network && !o.hasOwners && !o.isOutsider(c)
-	g := o.groups[p.Group]
-	switch {
-	case p.Group == noGroup:
+	if p.Group == noGroup {
 		return wait{}
-	case o.isOutsider(c) && o.hasOwners && o.anyInsiderMayTake(e):
+	}
+	g := o.groups[p.Group]
+	// By default, an outsider competes for free groups, and the queue then keeps them with it.
+	isRival := o.isOutsider(c) && o.hasOwners && o.anyInsiderMayTake(e)
+	switch {
+	case isRival && !o.isDefault:
 		return wait{cause: forOwner}
 	case o.scan != nil, o.hasAnnouncedStop: // once a stop is announced, the entry must stay here
 		return wait{cause: forStore}
-	case o.isCalm, o.isOutsider(c):
+	case o.isCalm, o.isOutsider(c) && (!isRival || o.hasGoneToOutsider(e)):
 		return o.waitInQueue(c, p, choosesOwner)
 	case g == nil:
 		return wait{cause: forCensus}
 	}
 
 	owner := o.ownerOf(g, e)
-	isOwner := owner != "" && o.leadsTo(c, owner)
+	isOwner := owner != "" && o.leadsTo(c, owner) && !o.isOutsider(c)
 	isOwnedByOther := o.hasOwners && owner != "" && !isOwner
 	switch {
 	case isOwnedByOther && owner == o.self():
@@ -58,7 +62,8 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	case isOwnedByOther:
 		return wait{forOwner, owner}
 	case isOwner && c.Network:
-		if from := o.relaysEarlierFrom(g, p); from != "" && !o.hasGivenUp(c, g) {
+		from := cmp.Or(o.relaysEarlierFrom(g, p), o.earlierOutOfSight(c, g, e))
+		if from != "" && !o.hasGivenUp(c, g) {
 			return wait{forEarlier, from}
 		}
 		return o.waitInQueue(c, p, choosesOwner) // the owner's broker restores the order
@@ -141,7 +146,7 @@ func (o *order) Decide(c *queue.Cursor, e *queue.Entry) message.Decision {
 	}
 	g := o.groups[o.PlaceOf(e).Group]
 	switch {
-	case !o.hasOwners, o.isOutsider(c):
+	case !o.hasOwners, o.isOutsider(c) && !o.isDefault:
 	case o.dest.Queue.ExclusiveOwner() != nil:
 		return message.RefusedUntilConsumersChange(message.ExclusiveOwned)
 	case g != nil && o.consumerOf(g) != nil && o.ownerOf(g, e) == o.self():
@@ -178,7 +183,7 @@ func (o *order) Refused(c *queue.Cursor, e *queue.Entry) {
 	case forOwner, forLease:
 		if o.hasOwners {
 			o.recheck(p.Group)
-			if g := o.groups[p.Group]; g != nil && !o.isOutsider(c) {
+			if g := o.groups[p.Group]; g != nil && (o.isDefault || !o.isOutsider(c)) {
 				g.hasRefusals = true
 			}
 		} else if earlier, has := o.predecessor(c, p); has {
@@ -191,7 +196,7 @@ func (o *order) Refused(c *queue.Cursor, e *queue.Entry) {
 // needsCensus reports whether an entry must wait for a new census, because the last census of its
 // group may be outdated.
 func (o *order) needsCensus(g *group, e *queue.Entry, owner message.BrokerID) bool {
-	if g.askedAt < max(o.voidBefore, o.t.linkOpenedAt) {
+	if g.askedAt < max(o.voidBefore, g.voidBefore, o.t.linkOpenedAt) {
 		return true
 	}
 	if owner != "" && owner != o.self() {

@@ -33,10 +33,13 @@ func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool
 	}
 	origin := k.p.originOf(k.m)
 	isSuccessor = origin.Is(l.Peer, l.PeerName)
+	followsGroup := (k.kind == toOwner || k.kind == toAnyOwner) && k.dest.LeasesGroupsByDefault()
 	switch {
 	case !isSuccessor && l.LeadsToSpoke():
 		return false, false
-	case !isSuccessor && k.isWantedHere(true):
+	case followsGroup && k.kind == toAnyOwner && l.AwaitsReach(origin, k.dest.Name):
+		return true, isSuccessor // No other consumer may get the message before the answer has come.
+	case !isSuccessor && !followsGroup && k.isWantedHere(true):
 		k.awaitsConsumers = l.MayReach(origin, k.dest.Name)
 		return false, false
 	}
@@ -117,10 +120,14 @@ func (p *Peering) reachAnswered(queue message.Destination) {
 	if !p.hasMessages(queue) {
 		return
 	}
-	for _, c := range p.dests.Find(queue).Queue.Cursors() {
+	d := p.dests.Find(queue)
+	for _, c := range d.Queue.Cursors() {
 		if c.Network {
 			c.Rescan()
 		}
+	}
+	if d.IsOrdered() { // The local consumers may have left messages to their groups' owners.
+		d.ConsumersChanged()
 	}
 }
 

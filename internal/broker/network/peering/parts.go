@@ -36,6 +36,7 @@ type parts struct {
 // trees again in every package that can reach a broker.
 type messageGroups interface {
 	dest.MessageGroups
+	Start()
 	SendClock(l *channels.Link)
 	RouteWithdrawn(d *dest.Destination, c *queue.Cursor, buckets network.Buckets)
 }
@@ -66,6 +67,7 @@ func (h Hooks) MessageGroups() dest.MessageGroups { return h.p.groups }
 
 // StartParts is called when the destinations and the neighbours have been restored.
 func (p *Peering) StartParts(records []store.Record) {
+	p.groups.Start()
 	p.virtualQueues.Start(records)
 	p.inquiries.Start(records)
 }

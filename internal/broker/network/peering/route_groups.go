@@ -12,8 +12,18 @@ import (
 // groups has chosen.
 
 // leadsToOwners reports whether the consumers behind a subscription can own message groups.
-func (p *Peering) leadsToOwners(s *network.Subscription) bool {
-	return s.Routed || (p.rt.Roaming && s.Hopwire && !s.Static)
+func (p *Peering) leadsToOwners(d *dest.Destination, s *network.Subscription) bool {
+	passesTTLs := p.rt.Roaming || d.LeasesGroupsByDefault()
+	return s.Routed || (passesTTLs && s.Hopwire && !s.Static)
+}
+
+// UpdateGrouping implements groups.Route.
+func (n *subscription) UpdateGrouping(d *dest.Destination, c *queue.Cursor) {
+	c.Ungrouped = n.p.leadsToOwners(d, n.sub) && d.LeasesGroups()
+	c.YieldsGroups = d.LeasesGroupsByDefault()
+	if c.Ungrouped && c.YieldsGroups {
+		d.Queue.CloseGroupsOf(c)
+	}
 }
 
 // MayCarry implements groups.Route.
@@ -27,10 +37,23 @@ func (n *subscription) MayCarry(d *dest.Destination, e *queue.Entry) bool {
 }
 
 func (k *candidate) mayTakeRoute(s *network.Subscription) bool {
-	if !k.p.leadsToOwners(s) || (message.Visited(k.m.BrokerPath, s.Peer) && !k.mayReturn(s)) {
+	if !k.p.leadsToOwners(k.dest, s) || (message.Visited(k.m.BrokerPath, s.Peer) && !k.mayReturn(s)) {
 		return false
 	}
-	return !dest.IsFinalRefusal(s.Filter.Decide(k))
+	v := s.Filter.Decide(k)
+	// Without a setting that asks for it, no message waits for an owner that it may never reach.
+	if k.dest.LeasesGroupsByDefault() && (v.Reason == message.RemoteDenied || k.isTurnedBack(s)) {
+		return false
+	}
+	return !dest.IsFinalRefusal(v)
+}
+
+// isTurnedBack reports whether a message has passed a subscription's peer again and again without
+// reaching the consumers behind it. A TTL or a permission further on must be in its way.
+func (k *candidate) isTurnedBack(s *network.Subscription) bool {
+	const maxFailures = 2
+	path := k.m.BrokerPath
+	return message.Visits(path, s.Peer)-message.Visits(path, s.ConsumersBroker()) > maxFailures
 }
 
 // mayReturn reports whether the message of a group may go back to a subscription's peer.

@@ -216,7 +216,7 @@ func (n *subscription) attach(d *dest.Destination) {
 
 // applyDemand updates a queue's cursor from the subscription's RemoteDemand.
 func (n *subscription) applyDemand(c cursor) {
-	c.Ungrouped = n.p.leadsToOwners(n.sub) && c.dest.LeasesGroups()
+	n.UpdateGrouping(c.dest, c.Cursor)
 	if n.sub.Routed && len(n.sub.Info.BrokerPath) > 1 {
 		c.Origin = n.origin()
 	}
