@@ -142,7 +142,12 @@ func (ct *connectorTable) removeNetwork(n *networkConnector, done func()) {
 		others = append(others, other.Network)
 	}
 	ct.b.keys.Forget(n.Network, others)
-	ct.stopNetwork(n, func() { forAll(ct.bridgesOf(n), ct.removeBridge, done) })
+	ct.stopNetwork(n, func() {
+		forAll(ct.bridgesOf(n), ct.removeBridge, func() {
+			ct.b.core.ConnectorRemoved(n.Name)
+			done()
+		})
+	})
 }
 
 func (ct *connectorTable) removeBridge(c *bridgeConnector, done func()) {

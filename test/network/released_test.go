@@ -76,6 +76,7 @@ run 1s
 var released = []string{
 	`hopwire/4 terms {"Connector":"NC",…}`,
 	`hopwire/4 connectors? …`,
+	`hopwire/4 connectors-since #`,
 	`hopwire/4 connector {"from":"ID:x","to":"ID:c","dialled":true,"version":#,"terms":{…}}`,
 	`hopwire/4 role spoke`,
 	`hopwire/4 role guarded`,

@@ -89,7 +89,8 @@ type Distances struct {
 	cache   map[search]map[message.BrokerID]int
 
 	// sources are the links on which messages arrive, or have arrived; see reach.go.
-	sources     []*Link
+	sources []*Link
+	removals
 	queries     map[string]*queueQueries // by the name of the queue; see reach_standing.go
 	isSweepDue  bool
 	isReviewDue bool

@@ -20,7 +20,7 @@ import (
 //
 // A query stands for as long as it is needed (reach_standing.go). It counts as denied until it is
 // answered, and it is answered again whenever the result changes. Nothing is sent before a message
-// needs it. As with the distances, a link that has closed still counts.
+// needs it. As with the distances, a link that has closed still counts (reach_removed.go).
 
 // The kinds of command.
 const (
@@ -48,6 +48,8 @@ type Origin struct {
 	ID message.BrokerID `json:"id"`
 	// Name is set if the broker with that id is gone. Its successor has the same name.
 	Name string `json:"name,omitempty"`
+	// Since is the origin's last sinceCommand to the first asker, or 0.
+	Since int64 `json:"since,omitempty"`
 }
 
 // Is reports whether a broker is the origin or its successor.
@@ -131,6 +133,7 @@ type linkReach struct {
 	peerIsSpoke, knowsRole bool
 	// carriesAll and peerCarriesAll are the last carriesCommand in each direction.
 	carriesAll, peerCarriesAll bool
+	peerSince                  int64 // the peer's last sinceCommand on this link, or 0
 }
 
 // NotePeerRole records whether the peer has no other peer than this broker. A peer says so only on
@@ -158,6 +161,7 @@ func (d *Distances) handleReach() {
 		l.reach.peerCarriesAll = body == "true"
 		return true
 	})
+	d.handleRemovals()
 	d.t.Opened.Add(d.addSource)
 	d.t.Closed.Add(d.keepSource)
 }
@@ -185,9 +189,9 @@ func (d *Distances) keepSource(l *Link) {
 	if i := slices.Index(d.sources, l); i >= 0 {
 		d.sources[i] = &Link{Permissions: l.Permissions, table: d.t,
 			Channel: &network.Channel{Peer: l.Peer, PeerName: l.PeerName, Terms: l.Terms, Receives: true,
-				Closed: true},
+				Level: l.Level, Dialled: l.Dialled, Closed: true},
 			reach: linkReach{standingQueries: standingQueries{asked: l.reach.asked},
-				peerCarriesAll: l.reach.peerCarriesAll}}
+				peerCarriesAll: l.reach.peerCarriesAll, peerSince: l.reach.peerSince}}
 	}
 	d.dropQueriesOf(l)
 	// The peer's other links no longer count as leading to a spoke.
@@ -199,13 +203,13 @@ func (d *Distances) keepSource(l *Link) {
 // the consumers on the link's peer. It is false until the peer has answered, which notifies
 // Distances.Answered.
 func (l *Link) Reaches(origin Origin, queue message.Destination) bool {
-	return l.askReach(firstQuery(origin, queue))
+	return l.askReach(l.firstQuery(origin, queue))
 }
 
 // AwaitsReach is like Reaches, but reports whether the answer may still be on its way. A denial is
 // never sent, so that ends after answerTime, which notifies Distances.Answered.
 func (l *Link) AwaitsReach(origin Origin, queue message.Destination) bool {
-	q := firstQuery(origin, queue)
+	q := l.firstQuery(origin, queue)
 	isReached := l.askReach(q)
 	asked, rt := l.reach.asked[q], l.table.rt
 	if isReached || asked == nil {
@@ -223,12 +227,21 @@ func (l *Link) AwaitsReach(origin Origin, queue message.Destination) bool {
 
 // MayReach is Reaches without a query. It is true if the peer has not been asked yet.
 func (l *Link) MayReach(origin Origin, queue message.Destination) bool {
-	asked := l.reach.asked[firstQuery(origin, queue)]
+	asked := l.reach.asked[l.firstQuery(origin, queue)]
 	return asked == nil || asked.isReached
 }
 
-func firstQuery(origin Origin, queue message.Destination) reachQuery {
-	return reachQuery{Origin: origin, Queue: queue.Name, MaxHops: maxReachHops}
+func (l *Link) firstQuery(origin Origin, queue message.Destination) reachQuery {
+	origin.Since = l.table.Distances.sinceOfAll[origin.ID]
+	return l.adapt(reachQuery{Origin: origin, Queue: queue.Name, MaxHops: maxReachHops})
+}
+
+// adapt removes from a query what the peer would not repeat in its answer.
+func (l *Link) adapt(q reachQuery) reachQuery {
+	if l.Level < network.AnyBrokerLevel {
+		q.Origin.Since = 0
+	}
+	return q
 }
 
 // answer sends the result of a peer's query, if that has changed.
@@ -276,13 +289,14 @@ func (d *Distances) isReached(q reachQuery, asker *Link) bool {
 		case !isOrigin && l.LeadsToSpoke():
 		case !isOrigin:
 			others = append(others, l)
-		case l.askReach(next), l.Closed && l.reach.peerCarriesAll:
+		case l.mayBeRemoved(q.Origin):
+		case l.askReach(l.adapt(next)), l.Closed && l.reach.peerCarriesAll:
 			return true
 		}
 	}
 	return slices.ContainsFunc(others, func(l *Link) bool {
 		next, _ := q.before(&l.Terms)
-		return l.askReach(next)
+		return l.askReach(l.adapt(next))
 	})
 }
 

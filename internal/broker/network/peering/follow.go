@@ -20,6 +20,9 @@ func (p *Peering) Distance(path []message.BrokerID, d message.Destination,
 	return p.channels.Distances.Hops(path, d, to)
 }
 
+// ConnectorRemoved is called when a network connector has been removed, and its links have closed.
+func (p *Peering) ConnectorRemoved(name string) { p.channels.Distances.NoteRemoval(name) }
+
 // OriginReaches implements network.Candidate.
 func (k *candidate) OriginReaches(c *network.Channel) (reaches, isSuccessor bool) {
 	l := k.p.channels.Find(c)
