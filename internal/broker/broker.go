@@ -217,13 +217,13 @@ func (b *Broker) transactionsOf(c *conn.Conn) txn.Use {
 
 // newClientNetwork creates the network in which JMS, STOMP and AMQP clients are followed.
 func (b *Broker) newClientNetwork(o *Options) *roaming.Network {
-	scope := roaming.Alone
+	scope := roaming.Failover
 	if o.RoamingClients {
 		scope = roaming.Clients
 	} else if o.FollowDurable > 0 {
 		scope = roaming.Durables
 	}
-	for _, other := range []roaming.Scope{roaming.Clients, roaming.Durables} {
+	for _, other := range []roaming.Scope{roaming.Clients, roaming.Durables, roaming.Failover} {
 		if other != scope {
 			roaming.Decline(b.channels, other)
 		}

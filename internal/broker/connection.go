@@ -212,6 +212,7 @@ func (c *Connection) Handle(cmd message.Command) {
 			c.conn.Out.Send(&message.KeepAliveInfo{})
 		} else {
 			c.inbound.KeepAliveAnswered()
+			c.conn.KeepAliveAnswered()
 		}
 	default:
 		c.conn.Answer(cmd, c.execute(cmd))

@@ -71,6 +71,12 @@ func (c *Client) Connect(n *Node) bool {
 	return true
 }
 
+// ConnectWithFailover is Connect for a new process that uses the failover transport.
+func (c *Client) ConnectWithFailover(n *Node) bool {
+	c.failover = true
+	return c.Connect(n)
+}
+
 // pendingSend is a synchronous send that has no response yet.
 type pendingSend struct {
 	m       *message.Message

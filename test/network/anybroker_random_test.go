@@ -24,27 +24,36 @@ type anyBrokerRun struct {
 	wanted  map[string][]int // by the name of the client
 	isUp    bool             // the service has a consumer
 	resends int              // senders that have failed over
+
+	moverAt map[string]string // the brokers of the durable subscribers that move
+	// hasSecrets means that the bridges may not carry the topic secret.
+	hasSecrets bool
 }
 
 const serviceQueue = "Consumer.billing.VirtualTopic.Orders"
 
+// bridgePermissions leave out only the topic secret.
+const bridgePermissions = "net:rwa:>,net:rwa:topic://ActiveMQ.Advisory.>,net:rwa:topic://news," +
+	"net:rwa:topic://VirtualTopic.>,net:rwa:topic://prices.>"
+
 // newAnyBrokerRun writes the script of a seed. level is an option of all brokers, or "".
 func newAnyBrokerRun(seed uint64, level string) *anyBrokerRun {
 	r := &anyBrokerRun{churn: churn{random: rand.New(rand.NewPCG(seed, 4))},
-		wanted: map[string][]int{}}
+		wanted: map[string][]int{}, moverAt: map[string]string{}}
 	r.add("world seed=%d", seed)
 	r.addShape(level)
 	r.add("run 5s")
 	r.addResidents()
 	steps := []func(){r.moveService, r.publishOrders, r.publishOrders, r.publishToTills,
-		r.failOver, r.restart, r.cut}
-	for range 14 {
+		r.failOver, r.restart, r.cut, r.moveSubscriber, r.moveSubscriber, r.publishNews}
+	r.addSubscribers()
+	for range 18 {
 		steps[r.random.IntN(len(steps))]()
 	}
 	if !r.isUp {
 		r.moveService()
 	}
-	r.add("run 1m")
+	r.add("run 25m") // a subscription that has moved is forwarded for ten minutes
 	return r
 }
 
@@ -60,8 +69,14 @@ func (r *anyBrokerRun) addShape(level string) {
 		r.brokers = append(r.brokers, "d")
 		r.links = []string{"b-a", "c-a", "d-a"}
 	}
+	guard := r.pick("", "list", "permissions")
+	r.hasSecrets = guard != ""
 	for _, name := range r.brokers {
-		r.add("broker %s%s", name, level)
+		if guard == "permissions" {
+			r.add("broker %s%s rights=(%s)", name, level, bridgePermissions)
+		} else {
+			r.add("broker %s%s", name, level)
+		}
 	}
 	ttl := r.pick("", " ttl=1")
 	r.usable = r.brokers
@@ -69,8 +84,13 @@ func (r *anyBrokerRun) addShape(level string) {
 		r.usable = r.brokers[:2]
 		r.others = r.brokers[2:]
 	}
-	options := ttl + r.pick("", " excluded=(topic://VirtualTopic.>)") + r.pick("", " decrease=true") +
-		" maxReconnectDelay=2000"
+	options := ttl + r.pick("", " decrease=true") + " maxReconnectDelay=2000"
+	switch guard {
+	case "list":
+		options += r.pick(" excluded=(topic://secret)", " excluded=(topic://secret,topic://VirtualTopic.>)")
+	case "permissions":
+		options += " userName=net"
+	}
 	for _, link := range r.links {
 		from, to, _ := strings.Cut(link, "-")
 		r.add("delay %s by=%s", link, r.pick("0s", "5ms", "50ms"))
@@ -101,11 +121,13 @@ func (r *anyBrokerRun) addResidents() {
 	r.add("start %s\nrun 10s", absent)
 }
 
-func (r *anyBrokerRun) send(at, to, client string) {
+func (r *anyBrokerRun) send(at, to string, clients ...string) {
 	n := 1 + r.random.IntN(5)
 	r.add("send %s %s n=%d", at, to, n)
-	for i := range n {
-		r.wanted[client] = append(r.wanted[client], r.sent+i)
+	for _, client := range clients {
+		for i := range n {
+			r.wanted[client] = append(r.wanted[client], r.sent+i)
+		}
 	}
 	r.sent += n
 	r.add("run 7s")
@@ -154,7 +176,18 @@ func (r *anyBrokerRun) failOver() {
 // restart publishes as soon as the broker has started.
 func (r *anyBrokerRun) restart() {
 	at := r.pick(r.usable...)
-	r.add("%s %s\nrun 10s\nstart %[2]s", r.pick("stop", "crash"), at)
+	r.add("%s %s\nrun 5s", r.pick("stop", "crash"), at)
+	others := slices.DeleteFunc(slices.Clone(r.usable), func(b string) bool { return b == at })
+	for _, mover := range movers {
+		if r.moverAt[mover] == at {
+			r.sendNews(r.pick(others...))
+			r.move(mover, r.pick(others...))
+		}
+	}
+	r.add("run 5s\nstart %s", at)
+	if r.random.IntN(2) == 0 {
+		r.sendNews(at)
+	}
 	r.send(at, "topic://VirtualTopic.Orders", "service")
 }
 
@@ -163,6 +196,7 @@ func (r *anyBrokerRun) cut() {
 	r.add("cut %s", link)
 	r.publishOrders()
 	r.publishToTills()
+	r.publishNews()
 	r.add("heal %s\nrun 10s", link)
 }
 
@@ -182,15 +216,14 @@ func (r *anyBrokerRun) faults(t *testing.T) (all []string) {
 		if client == "workers" {
 			names = "worker-" + strings.Join(r.brokers, " worker-")
 		}
-		got, flagged := numbersIn(play("got "+names)), numbersIn(play("redelivered "+names))
-		slices.Sort(got)
-		for i := 1; i < len(got); i++ {
-			if got[i] == got[i-1] && !slices.Contains(flagged, got[i]) {
-				all = append(all, fmt.Sprintf("%s: m%d is repeated without the flag", client, got[i]))
-			}
+		for _, n := range numbersIn(play("unflagged " + names)) {
+			all = append(all, fmt.Sprintf("%s: m%d is repeated without the flag", client, n))
 		}
+		got := numbersIn(play("got " + names))
+		slices.Sort(got)
 		if got = slices.Compact(got); !slices.Equal(got, wanted) {
-			all = append(all, fmt.Sprintf("%s: got %v, want %v", client, got, wanted))
+			all = append(all, fmt.Sprintf("%s: got %v in excess, and misses %v", client,
+				onlyIn(got, wanted), onlyIn(wanted, got)))
 		}
 	}
 	for _, at := range r.others {
@@ -198,11 +231,22 @@ func (r *anyBrokerRun) faults(t *testing.T) (all []string) {
 			all = append(all, at+" has the service's queue, which its messages cannot reach")
 		}
 	}
+	for _, at := range r.brokers {
+		if at != r.moverAt["steady"] && strings.Contains(play("durables "+at), " of steady ") {
+			all = append(all, "steady: its subscription has stayed behind on "+at)
+		}
+	}
 	s.World().Run(time.Minute)
 	if at, last := s.World().LastBridgeCommand(); at > s.World().Now()-time.Minute {
 		all = append(all, fmt.Sprintf("the idle brokers exchange %+v", last))
 	}
 	return all
+}
+
+func onlyIn(these, notThose []int) []int {
+	return slices.DeleteFunc(slices.Clone(these), func(n int) bool {
+		return slices.Contains(notThose, n)
+	})
 }
 
 func TestClientsMayUseAnyBrokerWithDefaultSettings(t *testing.T) {
@@ -220,7 +264,8 @@ func TestClientsMayUseAnyBrokerWithDefaultSettings(t *testing.T) {
 
 // Brokers of protocol level 7 do not serve such clients, which shows that the account can fail.
 func TestTheRunsWithDefaultSettingsFindTheFaultsOfTheLastRelease(t *testing.T) {
-	unseen := []string{"service: got", "workers: m"}
+	unseen := []string{"service: got", "workers: m", "steady: got", "steady: m", "steady: its",
+		"restarted: got", "restarted: m"}
 	for seed := uint64(1); seed <= 30 && len(unseen) > 0; seed++ {
 		faults := strings.Join(newAnyBrokerRun(seed, " level=7").faults(t), "\n")
 		unseen = slices.DeleteFunc(unseen, func(x string) bool { return strings.Contains(faults, x) })

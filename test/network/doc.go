@@ -125,12 +125,14 @@
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [durable=name] [batch=10]
 //	    [ack=client|manual|individual|transacted|delivery] [work=20ms] [max=5] [reply] [stays]
 //	    [exclusive] [retroactive] [priority=5] [user=u] [password=p] [rejectsMarked] [id=ledger]
+//	    [failover]
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection. With tries, a refusal is
 //	    printed. rejectsMarked is maximumRedeliveries=0: a message that is marked as redelivered
 //	    becomes a dead letter unseen. id replaces its name as a durable subscriber's client id.
-//	    ack=delivery is STOMP's ack:auto: each message counts as handled when it arrives.
+//	    ack=delivery is STOMP's ack:auto: each message counts as handled when it arrives. With
+//	    failover, it is a new process that uses the failover transport; see the command failover.
 //	sub b q.orders as CB1 poll=250ms [credit]
 //	    Opens a consumer without a prefetch that never waits for a message, and asks again after that
 //	    time when it has found none. With credit, it asks by a drain, as AMQP has it.
@@ -225,7 +227,7 @@
 //
 //	run 3s                     advances the time
 //	got CA CB1                 the messages that applications received, in order
-//	count · redelivered · ordered · rate [per=1s]
+//	count · redelivered · unflagged · ordered · rate [per=1s]
 //	                           summaries of the same; without names, for all applications
 //	unique                     how many distinct messages all applications received
 //	groupOrder [CA CB1]        whether together they received each group in order, without repeats;

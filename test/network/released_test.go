@@ -110,6 +110,7 @@ var released = []string{
 	`hopwire/4 demand .{"role":"listed"}`,
 	`hopwire/4 demand .{"notice":{"key":#},"id":#,"echo":true,"hops":64}`,
 	`hopwire/4 demand .{"echoed":#}`,
+	`hopwire/4 failover .{"role":"listed"}`,
 	`hopwire/4 virtual-home {"name":"Consumer.A.VirtualTopic.T","broker":"ID:x","time":#,` +
 		`"spans":[{"maxHops":64}]}`,
 	`hopwire/4 groups .{"clock":#,"parts":true}`,

@@ -172,6 +172,7 @@ type Conn struct {
 	rt            *core.Runtime
 	sessions      map[int64]bool // by SessionID.Value
 	endWaits      []*endWait     // in the order of the calls of AwaitEnd
+	probe         *probe         // nil unless Probe waits for an answer
 	lastLateReply int64          // the total of Sends at that time
 	failedUntil   time.Duration  // the end of the aftermath of its last failure
 }

@@ -373,8 +373,8 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		c.m.dests.SpaceFreed()
 		return true
 	}
-	if s := c.durable; s != nil && s.History != nil {
-		if s.History.Repeats(e) {
+	if s := c.durable; s != nil {
+		if s.History != nil && s.History.Repeats(e) {
 			d.CountReason(message.DuplicateMessage, 1)
 			d.Consume(e)
 			c.m.dests.SpaceFreed()

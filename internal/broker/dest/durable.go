@@ -47,8 +47,10 @@ type Durable struct {
 	Successor *audit.Succession // nil unless it takes messages that are handed over
 	// SeenOn is the name of a neighbour on which the subscriber has had a consumer since its last one
 	// here, or "".
-	SeenOn  string
-	History History // nil unless it follows its subscriber
+	SeenOn string
+	// MayBeAbandoned means that the subscriber on SeenOn may be this one, after a restart.
+	MayBeAbandoned bool
+	History        History // nil unless it follows its subscriber
 	// Frozen is set while its messages are being put in order. It gets nothing that is published.
 	Frozen  bool
 	Copying bool // see CopyBacklog
@@ -217,6 +219,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.OnlyUseAt = s.Since
 	}
 	s.SeenOn = ""
+	s.MayBeAbandoned = false
 	if info.NoLocal {
 		s.local = c.Conn().ID
 	}

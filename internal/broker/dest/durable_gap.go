@@ -35,6 +35,8 @@ type historyGap struct {
 	// sentBefore marks a peer's messages that have an earlier timestamp. EndGap does not end that.
 	sentBefore int64
 	leadMs     int64 // see MarkArrivalsBefore
+
+	sharedUntil int64 // see MarkSharedUntil
 }
 
 // MarkPending marks the messages that the subscription has now as redelivered.
@@ -73,6 +75,10 @@ func (s *Durable) MarkArrivalsBefore(wall, leadMs int64) {
 	s.gap.leadMs = leadMs
 }
 
+// MarkSharedUntil marks the messages that have come or were sent up to a time in ms since the epoch,
+// whenever they leave. Until then the subscriber may have used another subscription.
+func (s *Durable) MarkSharedUntil(wall int64) { s.gap.sharedUntil = wall }
+
 // EndGap stops the marking of messages that arrive. The earlier ones are still marked, because a
 // history does not have the messages that were delivered and not acknowledged.
 func (s *Durable) EndGap() {
@@ -102,7 +108,9 @@ func (s *Durable) MarkIfInGap(e *queue.Entry) {
 		(m.BrokerInTime <= d.olderThan || wasSentBefore(m, d.olderThan))
 	neverLeft := (d.handedUpTo < position && position <= d.leftAt) ||
 		(d.sparesLocal && len(m.BrokerPath) == 0)
-	if position <= d.pendingUpTo || (isOlder && !neverLeft) {
+	isShared := d.sharedUntil != 0 &&
+		(m.BrokerInTime <= d.sharedUntil || wasSentBefore(m, d.sharedUntil+1))
+	if position <= d.pendingUpTo || (isOlder && !neverLeft) || isShared {
 		s.Dest.MarkRedelivered(e)
 	}
 }

@@ -67,6 +67,9 @@ func (s *Durable) begin(info *message.ConsumerInfo) {
 	}
 }
 
+// Began returns when the subscription began, in ms since the epoch, if that was in this run.
+func (s *Durable) Began() (wall int64, isKnown bool) { return s.began.wall, s.began != instant{} }
+
 // beganAfter reports whether the subscription has certainly begun after a time.
 func (s *Durable) beganAfter(t instant) bool {
 	known := t != instant{} && s.began != instant{}

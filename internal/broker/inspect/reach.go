@@ -45,7 +45,7 @@ func (x *explainer) movedSubscriberHints(d *dest.Destination) (hints []advice.Ad
 		if s := h.Sub; s.SeenOn != "" && !s.InUse() && len(hints) < maxNamedPeers {
 			hints = append(hints, advice.Advice{Fix: fix,
 				Text: "the subscriber of durable subscription " + s.String() + " has connected to broker " +
-					s.SeenOn + "; it misses the messages that are kept here, and gets them again when it" +
+					s.SeenOn + "; this subscription goes on collecting, so the subscriber gets repeats if it" +
 					" returns"})
 		}
 	}

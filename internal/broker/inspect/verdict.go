@@ -349,7 +349,7 @@ func (j *judge) withoutSubscriber(d *dest.Destination) verdict {
 	switch {
 	case v.count == 0:
 		return verdict{}
-	case j.fillsStore(d):
+	case j.fillsStore(d), d.Durable != nil && d.Durable.MayBeAbandoned:
 	case offline, IsDeadLetterQueue(d.Name):
 		v.severity = Notice
 	case v.reason == message.NoConsumer && d.Durable == nil && j.expectsConsumer(d):

@@ -115,13 +115,12 @@ func TestAGroupHasOneConsumerWithoutRoamingClients(t *testing.T) {
 
 func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
 	for kind, features := range map[string][]Feature{
-		"answer to connect":                 {ClientIDs},
-		"answer to jobs":                    {Scheduled},
-		"answer to unsubscribe":             {Durables, Unsubscribe},
-		"missing in a durable subscription": {Durables},
-		"missing in a subscription":         {Topics},
-		"repeat in a durable subscription":  {Durables},
-		orderOfSends:                        {Groups},
+		"answer to connect":                {ClientIDs},
+		"answer to jobs":                   {Scheduled},
+		"answer to unsubscribe":            {Durables, Unsubscribe},
+		"missing in a subscription":        {Topics},
+		"repeat in a durable subscription": {Durables},
+		orderOfSends:                       {Groups},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

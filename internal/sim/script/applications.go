@@ -84,7 +84,11 @@ func (s *Script) sub(l line, n *sim.Node) error {
 		x.c.WithID(l.option("id", name))
 	}
 	x.leave()
-	if !l.has("stays") && !x.c.Connect(n) {
+	connect := x.c.Connect
+	if l.has("failover") {
+		connect = x.c.ConnectWithFailover
+	}
+	if !l.has("stays") && !connect(n) {
 		return fmt.Errorf("broker %s is down", l.word(0))
 	}
 	count, replies, refills := 0, l.has("reply"), l.has("refill")

@@ -70,6 +70,24 @@ func (s *Script) redelivered(l line) error {
 	})
 }
 
+// unflagged prints the messages that the named applications together have received again without
+// the redelivered flag.
+func (s *Script) unflagged(l line) error {
+	var all []received
+	err := s.each(l, func(_ string, x *client) { all = append(all, x.got...) })
+	slices.SortStableFunc(all, func(a, b received) int { return cmp.Compare(a.at, b.at) })
+	var ids []message.MessageID
+	seen := map[message.MessageID]bool{}
+	for _, r := range all {
+		if seen[r.id] && !r.redelivered {
+			ids = append(ids, r.id)
+		}
+		seen[r.id] = true
+	}
+	s.printMessages(ids, "%d repeats lack the flag", len(ids))
+	return err
+}
+
 // unique counts the messages that all applications together received.
 func (s *Script) unique(line) error {
 	different, total := map[message.MessageID]bool{}, 0

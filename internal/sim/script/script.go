@@ -83,6 +83,7 @@ var verbs = map[string]func(*Script, line) error{
 	"rate":            (*Script).rate,
 	"receive":         (*Script).receive,
 	"reconfigure":     (*Script).reconfigure,
+	"unflagged":       (*Script).unflagged,
 	"redelivered":     (*Script).redelivered,
 	"relay":           (*Script).relay,
 	"release":         (*Script).release,

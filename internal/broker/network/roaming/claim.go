@@ -95,6 +95,8 @@ type Claim struct {
 	// Refuses is set if this claim refuses another broker's login, because the client id is in use. It
 	// is the connect time of that login.
 	Refuses ConnectTime `json:"refuses,omitempty"`
+	// Namesake is set in the scope Failover.
+	Namesake *Namesake `json:"namesake,omitempty"`
 }
 
 // Connection describes the connection that has or wants a client id.
@@ -114,7 +116,7 @@ type Ending struct {
 }
 
 func (c *Claim) valid() bool {
-	return c.ClientID != "" && c.ConnectTime.Valid() && c.Born.Valid() &&
+	return c.ClientID != "" && c.ConnectTime.Valid() && c.Born.Valid() && c.Namesake.Valid() &&
 		slices.Contains([]State{Connecting, Connected, Offline, Left, Ended}, c.State)
 }
 

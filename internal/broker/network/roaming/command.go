@@ -76,11 +76,12 @@ type Route struct {
 	Link     *channels.Link
 	reads    [][]string
 	excluded policy.List
+	hops     int // the lowest reach of its links
 }
 
 func (x *command) route() Route {
 	return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads, excluded: x.Excluded,
-		MayJoinTwins: x.HasMetAuto && !x.HasMetOlder}
+		MayJoinTwins: x.HasMetAuto && !x.HasMetOlder, hops: x.Hops}
 }
 
 // Broker returns the broker at the end of the route.

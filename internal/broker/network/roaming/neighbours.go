@@ -75,6 +75,8 @@ func (n *neighbour) isChild() bool { return !n.getsAll() }
 type Network struct {
 	// Declined is notified when a peer says that it does not take part in this network's scope.
 	Declined core.Listeners[message.BrokerID]
+	// Joining is notified of the first neighbour since the start, before any claim is sent.
+	Joining core.Listeners[message.BrokerID]
 
 	rt       *core.Runtime
 	channels *channels.Table
@@ -117,11 +119,9 @@ func New(rt *core.Runtime, links *channels.Table, scope Scope) *Network {
 	if scope == Demand {
 		w.sessions = noSessions{}
 	}
-	if scope != Alone {
-		links.Opened.Add(w.opened)
-		links.Closed.Add(w.closed)
-		links.Handle(string(scope), w.receive)
-	}
+	links.Opened.Add(w.opened)
+	links.Closed.Add(w.closed)
+	links.Handle(string(scope), w.receive)
 	return w
 }
 
@@ -144,6 +144,7 @@ func (w *Network) opened(l *channels.Link) {
 	}
 	delete(w.outside, l.Peer)
 	if !w.joined {
+		w.Joining.Notify(l.Peer)
 		w.joined = true
 		for _, id := range w.sessions.ClientIDs() {
 			c, _ := w.sessions.ClaimOf(id)
@@ -170,6 +171,9 @@ func (w *Network) opened(l *channels.Link) {
 		if n.awaitsRole {
 			n.send(&command{Role: listed, Others: w.othersFor(l)})
 		}
+		w.announce(w.sessions.ClientIDs(), n)
+	} else if w.scope == Failover {
+		// The neighbour must hear of a namesake before it delivers the messages that were kept for it.
 		w.announce(w.sessions.ClientIDs(), n)
 	}
 }

@@ -13,16 +13,15 @@ import (
 // link, so each scope can have different neighbours.
 type Scope string
 
-// The scopes. A broker has Devices, and at most one of the others.
+// The scopes. A broker has Devices and Demand, and one of the others.
 const (
 	Devices  Scope = "mqtt"     // MQTT sessions
 	Clients  Scope = "clients"  // roamingClients: client ids and durable subscriptions
 	Durables Scope = "durables" // followDurable alone: durable subscriptions
+	Failover Scope = "failover" // by default: the durable subscriptions of failover clients
 	// Demand has no sessions. It tells a broker without roamingClients when its peers know its
 	// subscriptions, and when it knows theirs.
 	Demand Scope = "demand"
-	// Alone is the scope of a broker whose durable subscriptions do not move.
-	Alone Scope = ""
 )
 
 // reachOf returns the longest path that may include a link, in hops. It is 0 if the link's
@@ -38,12 +37,10 @@ func (s Scope) reachOf(l *channels.Link) int {
 		if t.StaticBridge {
 			return 0
 		}
-	case Demand:
+	case Demand, Failover:
 		if t.StaticBridge || l.Level < network.AnyBrokerLevel {
 			return 0
 		}
-	case Alone:
-		return 0
 	}
 	for _, ttl := range []int32{t.ConsumerTTL, t.MessageTTL} {
 		if ttl >= 0 && !t.Routed {
@@ -53,10 +50,10 @@ func (s Scope) reachOf(l *channels.Link) int {
 	return reach
 }
 
-// trusts reports whether a link's peer may make claims. In the scope Durables any peer may: a claim
-// there closes no connection, and moves only what the link's user could also take as a client.
-// The scope Demand has no claims.
-func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || s == Durables || s == Demand }
+// trusts reports whether a link's peer may make claims. In the scopes Durables and Failover any peer
+// may: a claim there closes no live connection, and takes only what the link's user could also take
+// as a client. The scope Demand has no claims.
+func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || (s != Devices && s != Clients) }
 
 // Scope returns the scope that the network was created with.
 func (w *Network) Scope() Scope { return w.scope }
@@ -99,10 +96,10 @@ func (w *Network) AwaitPeers(linked func()) (waits bool) {
 // its first link.
 func (w *Network) AwaitAnyPeer(linked func()) (waits bool) {
 	isNew := w.scope == Clients && w.Directory().MayHaveUnknownPeers()
-	return (isNew || w.Directory().AnyAway()) && w.awaitLinks(linked)
+	isAway := w.Directory().AnyAway() && (w.scope != Failover || w.HasCurrentPeer())
+	return (isNew || isAway) && w.awaitLinks(linked)
 }
 
 func (w *Network) awaitLinks(linked func()) (waits bool) {
-	isStarting := w.scope != Alone && !w.channels.HadAllPeers()
-	return isStarting && w.channels.AwaitPeers(channels.ForClients, linked)
+	return !w.channels.HadAllPeers() && w.channels.AwaitPeers(channels.ForClients, linked)
 }

@@ -105,16 +105,21 @@ func (a *arrival) successors() map[string]successor {
 		if d == nil || !sub.ownsDurable() {
 			continue
 		}
-		if d.Successor == nil || d.Successor.Key == 0 {
-			key := int64(s.t.rt.Rand()>>1 | 1) // positive, because 0 is no key
-			d.BeginSuccession(key)
-			d.Successor.Consumed(s.history.of(sub.Filter).Encode())
-		}
+		s.beginSuccession(d, sub.Filter)
 		all[sub.Filter] = successor{ID: d.Dest.ID, Key: d.Successor.Key}
 	}
 	loop.Stop(&a.end)
 	a.end = s.t.rt.After(2*s.t.cfg.FollowTimeout, a.finish)
 	return all
+}
+
+// beginSuccession lets the durable subscription of a filter take messages that are handed over.
+func (s *session) beginSuccession(d *dest.Durable, filter string) {
+	if d.Successor == nil || d.Successor.Key == 0 {
+		key := int64(s.t.rt.Rand()>>1 | 1) // positive, because 0 is no key
+		d.BeginSuccession(key)
+		d.Successor.Consumed(s.history.of(filter).Encode())
+	}
 }
 
 // finish frees the memory with which the durable subscriptions detect duplicate handovers. A broker
@@ -170,7 +175,7 @@ func (a *arrival) advance() {
 		a.final = next.ConnectTime != livePart || s.t.rt.Mono() >= a.since+overlap
 		a.pull(from, &pull{Only: &next, Number: a.number})
 		a.awaitProgress()
-	case s.conn != nil, s.t.network.Scope() == roaming.Alone:
+	case s.conn != nil, s.hasStoppedMoving():
 		a.nextSource()
 	}
 }

@@ -80,6 +80,7 @@ type claim struct {
 	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil
 	kept      []*sessionState // the session states that stand for kept messages
 	contested bool            // another broker has said that the session is connected there
+	namesakes []heardClaim    // the claims with other logins, in the scope Failover
 }
 
 // ask floods a claim. If it returns true, it calls ready when the other brokers have answered.
@@ -145,7 +146,8 @@ func (s *session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.heade
 func (s *session) claim() roaming.Claim {
 	h := &s.header
 	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline,
-		ConnectTime: h.latest(), Born: h.Born, Native: h.native(), Will: s.client.willTopic()}
+		ConnectTime: h.latest(), Born: h.Born, Native: h.native(), Will: s.client.willTopic(),
+		Namesake: h.claimedNamesake()}
 	if h.ConnectTime == 0 { // the session was stored by a release without connect times
 		c.Login = h.User
 	}

@@ -35,6 +35,9 @@ type Handovers interface {
 	// HandOverLocally moves the messages of from within the broker, until from.EndDiversion. It calls
 	// emptied during the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
+	// Copy is like HandOver for copies of the wanted messages. It begins with the Copier's first round.
+	Copy(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
+		key int64, wanted func(*message.Message) bool) roaming.Copier
 }
 
 // departure is the state of a session that has left.
@@ -191,7 +194,7 @@ func (d *departure) endIfSuperseded() {
 	s := d.s
 	isCurrent := s.t.byClientID[s.header.ClientID] == s
 	mayEnd := s.header.Taken && s.isEmpty() && !d.awaitsRetries()
-	if s.t.network.Scope() == roaming.Alone && isCurrent && mayEnd && !s.t.rt.Stopping() {
+	if s.hasStoppedMoving() && isCurrent && mayEnd && !s.t.rt.Stopping() {
 		s.t.end(s)
 	}
 }
@@ -368,7 +371,7 @@ func (d *departure) endAfter(wait time.Duration, echo endEcho) {
 			case d.timer != timer || s.t.rt.Stopping(): // the departure has moved on since the claim
 			case !d.answered: // the successor cannot be reached, or has moved on
 				d.handoverFailed()
-			case !s.t.cfg.LastRun && (incomplete || s.t.directory.lostRelayWithin(d.ending().Age)):
+			case !s.t.cfg.LastRun && (incomplete || s.t.directory.lostRelayWithin(s.ending().Age)):
 				d.endAfter(s.t.cfg.FollowTimeout, firstEcho)
 			case echo == firstEcho:
 				d.endAfter(s.t.endGap(), secondEcho)
@@ -379,7 +382,7 @@ func (d *departure) endAfter(wait time.Duration, echo endEcho) {
 		d.asked = true
 		d.answered = false
 		c := s.claim()
-		c.Ending = d.ending()
+		c.Ending = s.ending()
 		if !s.t.network.Flood(c, echoed) {
 			echoed(true) // no broker can be asked, so the echo is incomplete
 		}
@@ -428,9 +431,8 @@ func (d *departure) awaitCopies() {
 	})
 }
 
-// ending returns the roaming.Ending with which a session that has left asks whether it may end.
-func (d *departure) ending() *roaming.Ending {
-	s := d.s
+// ending returns the roaming.Ending with which a session asks for messages on their way to it.
+func (s *session) ending() *roaming.Ending {
 	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
 	e := &roaming.Ending{Age: max(0, age)}
 	for _, sub := range s.Subscriptions() {

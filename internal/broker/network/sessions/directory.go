@@ -138,6 +138,8 @@ type directoryRecord struct {
 	Entry   *peerEntry          `json:"entry,omitempty"`
 	Listing *listing            `json:"listing,omitempty"`
 	Erased  roaming.ConnectTime `json:"erased,omitempty"`
+	// IsOfFailover marks the records of the scope Failover, which has other neighbours and logins.
+	IsOfFailover bool `json:"failover,omitempty"`
 }
 
 // holds is the content of a listing: one durable subscription of a session, as its broker sends it.
@@ -236,6 +238,7 @@ func (s *Subscription) group() string {
 // LinksChanged implements roaming.Sessions.
 func (t *table) LinksChanged(peer message.BrokerID) {
 	d := &t.directory
+	t.relinked = t.rt.Mono()
 	if t.rt.Stopping() || !d.active {
 		return
 	}
@@ -649,6 +652,7 @@ func (d *directory) putPeer(id message.BrokerID) {
 func (d *directory) put(key string, r directoryRecord) {
 	if d.t.rt.Persistent {
 		r.Version = recordVersion
+		r.IsOfFailover = d.t.needsProof()
 		text, _ := json.Marshal(r) // these structs have only strings and numbers
 		d.t.journal.PutRecord(key, text, nil)
 	}
@@ -665,7 +669,7 @@ func (d *directory) restore(records []store.Record) {
 		var r directoryRecord
 		switch {
 		case json.Unmarshal(stored.Value, &r) != nil || r.Version != recordVersion,
-			d.t.network.Scope() == roaming.Alone:
+			r.IsOfFailover != d.t.needsProof():
 			d.t.journal.DeleteRecord(stored.Key)
 		case r.Entry != nil:
 			p := d.peer(r.Peer)

@@ -48,3 +48,19 @@ func (s *Device) resumeBacklogs() {
 		}
 	}
 }
+
+// markOlderCopies flags the messages of a device's older sessions if the latest of those has had a
+// successor. That successor is then out of reach, and so is the record of what it has delivered. A
+// subscriber has a historyGap for this case.
+func (s *session) markOlderCopies(lacksSuccessor bool) {
+	for _, sub := range s.durableSubscriptions() {
+		all, _ := s.durablesOf(sub)
+		for _, d := range all {
+			d.EndGap()
+			if lacksSuccessor {
+				d.MarkPending()
+				d.MarkHandovers()
+			}
+		}
+	}
+}

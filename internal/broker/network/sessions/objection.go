@@ -27,7 +27,7 @@ func (t *table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 	if c.Ending != nil {
 		return t.mayHaveMessagesFor(c.Ending, from)
 	}
-	if t.directory.absentHolds(c.ClientID, c.Login) {
+	if t.directory.absentHolds(c.ClientID, c.Login) || t.mayHaveAbsentNamesake(c, from) {
 		return true
 	}
 	s := t.byClientID[c.ClientID]
@@ -125,7 +125,7 @@ func (s *session) hasOwnObjection() bool {
 // reviewConnect decides from the echo of a connect whether the session is unsettled.
 func (s *session) reviewConnect(x *claim) {
 	h := &s.header
-	if !s.Stored() || !s.roams() {
+	if !s.Stored() || !s.roams() || s.isOnlyCopy {
 		return
 	}
 	incomplete := x.incomplete || s.hasOwnObjection()

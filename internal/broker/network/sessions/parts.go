@@ -67,7 +67,7 @@ func (s *session) freeze() {
 	h := &s.header
 	// If this broker's sessions no longer move, no message could be handed over to the successor,
 	// which collects new messages itself.
-	isSuperseded := h.left() && h.Taken && s.t.network.Scope() == roaming.Alone
+	isSuperseded := h.left() && h.Taken && s.hasStoppedMoving()
 	isEnding := s.departure != nil && s.departure.isEnding
 	var spareAfter int64
 	if h.left() && h.Taken {

@@ -37,6 +37,8 @@ type session struct {
 	history       history
 	telling       loop.Timer // repeats the claim after an unsubscribe
 	previews      previews   // only in MQTT
+	// isOnlyCopy means that no other broker can have a session with the same login.
+	isOnlyCopy bool
 
 	// At most one of arrival and departure is set.
 	arrival   *arrival
@@ -59,6 +61,8 @@ type header struct {
 	KeepUntil int64 `json:"keepUntil,omitempty"`
 	// GapBefore is when the gap in the session's history ends, in ms since the epoch; 0 without a gap.
 	GapBefore int64 `json:"doubtBefore,omitempty"`
+	// Failover is nil outside the scope Failover (subscriber_proof.go).
+	Failover *failoverRecord `json:"failover,omitempty"`
 
 	lineage
 }
@@ -132,7 +136,7 @@ func (s *session) subscribe(sub *Subscription) (isNewDurable bool) {
 	if !sub.ownsDurable() || (old != nil && old.ownsDurable()) || !s.roams() {
 		return false
 	}
-	if !s.header.Unsettled && (s.continuedListing(sub) != nil || s.t.isCutOff(sub)) {
+	if !s.header.Unsettled && !s.isOnlyCopy && (s.continuedListing(sub) != nil || s.t.isCutOff(sub)) {
 		s.history.unsettle()
 		s.save()
 	}
@@ -200,7 +204,8 @@ func (s *session) Unsubscribe(filter string) {
 		s.remove(sub)
 	}
 	inNetwork := s.t.network.Joined() || len(s.t.directory.peers) > 0
-	mayBeElsewhere := inNetwork && s.Stored() && s.roams() && len(filter) <= maxFilterBytes
+	mayBeElsewhere := inNetwork && s.Stored() && s.roams() && !s.isOnlyCopy &&
+		len(filter) <= maxFilterBytes
 	tooMany := sub == nil && len(s.history.ended) >= maxUnknownEnded
 	if !mayBeElsewhere || s.header.Provisional || tooMany {
 		return

@@ -42,6 +42,9 @@ type sessionMessage struct {
 	List  *listMark `json:"list,omitempty"`
 	// Synced tells a neighbour the highest connect time that is on the sender's disk.
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
+	// Copy asks a namesake for its backlog, and Copied ends that copy (subscriber_copy.go).
+	Copy   *copyRequest `json:"copy,omitempty"`
+	Copied *copyEnd     `json:"copied,omitempty"`
 }
 
 // earlyState returns Kept or Yield, or nil if neither is set.
@@ -100,6 +103,8 @@ type sessionState struct {
 	// Offline is, in a Yield message, how much of Expiry has passed.
 	Offline time.Duration `json:"offline,omitempty"`
 	Partial bool          `json:"partial,omitempty"` // the session was rebuilt from listings
+	// Failover is the session's record in the scope of that name.
+	Failover *failoverRecord `json:"failover,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
 	// backlogs has the kept messages, in a state that this broker has built from its listings.

@@ -17,6 +17,7 @@ import (
 //   - A subscribe or an unsubscribe claims it, and it is connected while it has a consumer.
 //   - It never leaves its consumer, because a claim may be that of a standby (defend).
 //   - Any user may take it who could resume it on one broker.
+//   - By default, its login stands for its latest connection (subscriber_proof.go).
 //   - With followDurable alone, its login stands for its topic and selector. Subscriptions that
 //     differ in those are then unrelated. With roamingClients, the later replaces the earlier.
 
@@ -37,6 +38,8 @@ type subscriber struct {
 	delivered map[unfinished]uint64
 	// withheld has the messages that XA branches have acknowledged before this broker's restart.
 	withheld map[unfinished]dest.Withheld
+
+	namesakes namesakes
 }
 
 func (s *subscriber) label() string { return "durable subscription " + s.durableKey.String() }
@@ -76,6 +79,7 @@ func (s *subscriber) ended() { s.t.directory.noteErased(s.header.ConnectTime) }
 
 // judge answers another broker's claim to the session.
 func (s *subscriber) judge(c *roaming.Claim, from roaming.Route, answered func()) {
+	s.isOnlyCopy = false
 	switch h := &s.header; {
 	case s.conn != nil:
 		s.defend(c, from)
@@ -113,6 +117,7 @@ func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func())
 func (s *subscriber) completeState(st *sessionState) {
 	st.User = s.header.User
 	st.Marks = true
+	st.Failover = s.header.Failover
 	st.Marked = s.markedMessages().Encode()
 	st.Gap = s.gapForPull()
 	st.Forgotten = max(s.restored, s.forgotten)
@@ -128,6 +133,7 @@ func (s *subscriber) acceptLate(st *sessionState) {
 	if _, isMerged := s.mergeLate(st); !isMerged {
 		return
 	}
+	s.header.Failover.merge(st.Failover)
 	s.noteForgotten(st)
 	s.applyStates(st)
 	sources := len(s.header.Sources)
@@ -164,7 +170,17 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.header.Expiry = Never
 	s.contested = cl.contested || cl.lost
 	s.delivered = nil
-	missing := s.missingHistory(cl)
+	if cl.Namesake != nil {
+		s.namesakes.answers = cl.namesakes
+		s.namesakes.mayBeUnheard = cl.incomplete && s.mayHaveMissedClaims() && s.continuesFor(cl)
+		if s.renewRecord(cl) { // the earlier brokers must learn the new login
+			defer func() { s.t.network.Flood(s.claim(), nil) }()
+		}
+	}
+	var missing *historyGap
+	if !s.isOnlyCopy {
+		missing = s.missingHistory(cl)
+	}
 	s.markUnclaimedCopy(cl)
 	all := slices.Concat(cl.states, cl.kept)
 	replaced := s.keepOnly(s.chooseDefinition(cl.wanted, all), all...)
@@ -186,6 +202,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 		s.beginGap(missing)
 	}
 	s.applyStates(cl.states...)
+	s.markShared()
 }
 
 // chooseDefinition returns the hash of the topic and selector that the session will have: those of

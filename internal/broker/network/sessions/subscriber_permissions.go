@@ -89,9 +89,13 @@ func (t *Subscribers) maySendState(m *sessionMessage, from roaming.Route) bool {
 	if t.network.Scope() == roaming.Clients { // all its links are trusted
 		return true
 	}
-	// The client has unsubscribed here. Login, a hash of the topic and selector, identifies the topic.
+	// The client has unsubscribed here. A hash of the topic and selector identifies the topic.
 	subs := m.State.Subscriptions
-	return len(subs) == 1 && definitionOf(subs[0]) == m.Login && from.MayRead(subs[0].Topic)
+	definition := m.Login
+	if s := t.byClientID[id]; s != nil && s.header.Failover != nil {
+		definition = s.header.Failover.Definition
+	}
+	return len(subs) == 1 && definitionOf(subs[0]) == definition && from.MayRead(subs[0].Topic)
 }
 
 // mayBeTakenBy reports whether a user may resume the subscription of a session state.

@@ -3,7 +3,9 @@ package sessions
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -35,6 +37,9 @@ func NewSubscribers(d Deps, cfg Config, devices *Devices) *Subscribers {
 	d.Dests.Events.Withheld.Add(t.withheld)
 	d.Dests.Events.WithheldConsumed.Add(t.withheldConsumed)
 	d.Network.Declined.Add(t.directory.forget)
+	if t.needsProof() {
+		d.Network.Joining.Add(func(message.BrokerID) { t.adoptAll() })
+	}
 	return t
 }
 
@@ -54,8 +59,15 @@ func asSubscriber(s *session) *subscriber {
 // Restore recreates the sessions from a store's records, like Devices.Restore.
 func (t *Subscribers) Restore(records []store.Record) {
 	stored := t.restore(records, func(*session, string, []byte) error { return errMalformed })
-	for _, s := range append(stored, t.adoptDurables()...) {
+	t.adaptLogins()
+	if !t.needsProof() {
+		stored = append(stored, t.adoptDurables()...)
+	}
+	for _, s := range stored {
 		asSubscriber(s).restoreMarks()
+		if s.header.Failover != nil {
+			asSubscriber(s).restoreNamesakes()
+		}
 		t.directory.stored = max(t.directory.stored, s.header.ConnectTime)
 		s.resume()
 	}
@@ -63,6 +75,26 @@ func (t *Subscribers) Restore(records []store.Record) {
 
 // Claimed implements roaming.Sessions.
 func (t *Subscribers) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
+	if c.Namesake != nil && t.needsProof() {
+		t.followLogin(c, from)
+		cl, s := t.claims[c.ClientID], asSubscriber(t.byClientID[c.ClientID])
+		if cl != nil && cl.Login != c.Login {
+			cl.namesakes = append(cl.namesakes, heardClaim{*c, from})
+		}
+		if s == nil || s.header.Login != c.Login {
+			t.noteClaim(c, from)
+			t.onOtherLogin(c, from, answered)
+			return
+		}
+		hasMoved := s.conn != nil && c.State != roaming.Left && c.ConnectTime > s.header.ConnectTime
+		if hasMoved && s.closeIfMoved(func() { t.judgeClaim(c, from, answered) }) {
+			return
+		}
+	}
+	t.judgeClaim(c, from, answered)
+}
+
+func (t *Subscribers) judgeClaim(c *roaming.Claim, from roaming.Route, answered func()) {
 	t.noteClaim(c, from)
 	if s := asSubscriber(t.claimedSession(c, from, answered)); s != nil {
 		s.judge(c, from, answered)
@@ -77,6 +109,10 @@ func (t *Subscribers) OnSessionMessage(text []byte, from roaming.Route) (valid b
 	}
 	if !t.isValid(m) {
 		return false
+	}
+	if m.Copy != nil || m.Copied != nil {
+		t.onCopyMessage(m, from)
+		return true
 	}
 	if m.State != nil && !t.maySendState(m, from) {
 		m.State = nil // onMessage still reports a bridge whose user may not read the subscription
@@ -145,20 +181,35 @@ func (st *sessionState) validForSubscriber() bool {
 			return false
 		}
 	}
+	if st.Failover != nil && !st.Failover.Valid() {
+		return false
+	}
 	return len(st.Subscriptions) <= 1 && len(st.Flights) == 0 && len(st.Received) == 0 && st.Born == 0
+}
+
+// adaptLogins is called at the start, because a login depends on settings that may have changed.
+func (t *Subscribers) adaptLogins() {
+	for _, id := range slices.Sorted(maps.Keys(t.byClientID)) {
+		s := asSubscriber(t.byClientID[id])
+		h, sub, d := &s.header, s.subscriptions[jmsFilter], s.durable(s.durableKey.Name)
+		switch {
+		case !t.needsProof():
+			h.Failover = nil
+			if sub != nil {
+				h.Login = t.loginFor(sub)
+			}
+		case h.Failover != nil:
+		case d != nil && !h.left() && len(h.Sources) == 0:
+			s.recordExisting(d)
+		default:
+			h.Login = t.provenLogin("", nil)
+		}
+	}
 }
 
 // adoptDurables makes sessions for the subscriptions that have none, and returns them. They are
 // stored when they are claimed.
 func (t *Subscribers) adoptDurables() (created []*session) {
-	for _, s := range t.byClientID { // the login depends on settings that may have changed
-		if sub := s.subscriptions[jmsFilter]; sub != nil {
-			s.header.Login = t.loginFor(sub)
-		}
-	}
-	if t.network.Scope() == roaming.Alone {
-		return nil
-	}
 	for _, d := range t.dests.Durables() {
 		if mayFollow(d.Key) && t.byClientID[sessionID(d.Key)] == nil {
 			created = append(created, t.adoptDurable(d))
@@ -175,19 +226,22 @@ func (t *Subscribers) adoptDurable(d *dest.Durable) *session {
 	s.header.ConnectTime = someTime
 	s.header.User = d.OwnerName()
 	s.header.Login = t.loginFor(sub)
+	if t.needsProof() {
+		asSubscriber(s).recordExisting(d)
+	}
 	s.set(sub)
 	return s
 }
 
 // Follows reports whether Fetch may have something to do for a subscription of a connection.
 func (t *Subscribers) Follows(c *conn.Conn, name string) bool {
-	isAlone := t.network.Scope() == roaming.Alone
+	isAlone := t.needsProof() && !t.network.HasCurrentPeer()
 	if isAlone && len(t.byClientID) == 0 {
 		return false
 	}
 	key := network.DurableKey{ClientID: c.ClientID, Name: name}
 	isClient := c.Opened && !c.IsBridge && c.Remote.Protocol != conn.MQTT
-	// A subscription that was moving when moves were switched off must still merge its parts.
+	// A subscription that was moving when the broker last had a peer must still merge its parts.
 	return isClient && mayFollow(key) && (!isAlone || t.byClientID[sessionID(key)] != nil)
 }
 
@@ -208,15 +262,19 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	}
 	cl := &claim{Claim: roaming.Claim{ClientID: id, State: roaming.Connecting}, conn: c}
 	cl.User = c.Permissions.User()
-	switch {
-	case wanted != nil:
+	if wanted != nil {
 		cl.wanted = subscriptionOf(wanted)
+	}
+	switch {
+	case wanted == nil && s == nil && t.network.Scope() != roaming.Clients:
+		// In these scopes a claim needs a hash of the topic and the selector, and both are unknown here.
+		return false
+	case t.needsProof():
+		t.prove(cl, s)
+	case wanted != nil:
 		cl.Login = t.loginFor(cl.wanted)
 	case s != nil:
 		cl.Login = s.header.Login
-	case t.network.Scope() != roaming.Clients:
-		// In this scope a claim needs a hash of the topic and the selector, and both are unknown here.
-		return false
 	}
 	if s != nil && s.isStillClaimed(cl) {
 		return false
@@ -226,6 +284,11 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	}
 	cl.ConnectTime = t.network.NextConnectTime(cl.beaten)
 	t.claims[id] = cl
+	if t.needsProof() && !cl.needsAnswers(s) {
+		t.network.Flood(cl.Claim, nil)
+		_ = t.open(cl) // only a session state causes an error, and the claim has none
+		return false
+	}
 	var echoed func()
 	echoed = func() {
 		asksAgain, err := t.checkUser(cl)
@@ -315,6 +378,9 @@ func (t *Subscribers) Opened(d *dest.Durable, c *conn.Conn) {
 	if len(s.header.Sources) > 0 { // with a consumer, unreachable sources are now skipped
 		s.resumeArrival(nil)
 	}
+	if s.header.Failover != nil {
+		s.meetNamesakes()
+	}
 }
 
 // Closed must be called when the consumer of a durable subscription has closed.
@@ -324,6 +390,9 @@ func (t *Subscribers) Closed(d *dest.Durable) {
 		return
 	}
 	s.conn = nil
+	if s.header.Failover != nil {
+		s.leaveNamesakes()
+	}
 	if s.contested { // the consumer on the other broker can have the session now
 		t.network.Flood(s.claim(), nil)
 	}

@@ -73,6 +73,8 @@ type table struct {
 	directory  directory
 	fragments  map[message.BrokerID][]byte // incomplete session messages, by sender
 	groups     map[string]*group           // by the name of the shared subscription
+	// relinked is when a link last opened or closed, or else 0; monotonic.
+	relinked time.Duration
 	// evacuated has the sessions that a stopping broker waits for. It is nil before BeginEvacuation.
 	evacuated map[*session]bool
 }

@@ -63,6 +63,9 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*sessionState, last
 	}
 	s.endMove()
 	s.inherit(states, own, &before)
+	if s.t.isMQTT() {
+		s.markOlderCopies(latest.Taken)
+	}
 	s.arrive()
 	s.resumeArrival(states)
 	return states, latest

@@ -1,0 +1,257 @@
+package sessions
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A new subscription asks each older namesake that has no consumer for a copy of its backlog. It
+// asks again at each claim of that namesake, until it has stored that the copy is complete. The
+// older subscription keeps its messages, so the copies have the redelivered flag.
+//
+// Only messages from before the older broker heard of the new subscription are copied; later ones
+// reach the new subscription directly. Such a message may still be on its way to the older broker.
+// So the copy is repeated in rounds, until two echoes in a row show that none is (objection.go).
+
+const (
+	// roundPause is the time between two looks for messages that have arrived late.
+	roundPause = time.Second
+	// copyMargin allows for a producer whose clock is ahead, and for brokers that hear of the new
+	// subscription later than the older broker does. It is also the time between the two echoes.
+	copyMargin = producerLead
+)
+
+// copyRequest asks for a copy of a backlog.
+type copyRequest struct {
+	Began roaming.ConnectTime `json:"began"` // of the new subscription
+	To    successor           `json:"to"`
+	// Peers, if a TTL applies, are the brokers whose messages reach the new subscription in one hop.
+	Peers []message.BrokerID `json:"peers,omitempty"`
+}
+
+// backlogCopy is the state of the copy for one newer namesake.
+type backlogCopy struct {
+	s     *subscriber
+	to    roaming.Route
+	until int64 // messages from before this time are copied, in ms since the epoch
+	// isNeedless means that the namesake is a twin's, or has had the whole copy.
+	isNeedless bool
+
+	request *copyRequest // nil unless the copy is running
+	from    *dest.Durable
+	copier  roaming.Copier
+	timer   loop.Timer
+	echoAt  time.Duration // when the next echo is due; monotonic
+	echoes  int           // the complete echoes in a row
+	retry   time.Duration // the pause after the next failure
+}
+
+func (r *failoverRecord) noteCopied(began roaming.ConnectTime) (isNew bool) {
+	isNew = began < r.Began && !slices.Contains(r.Copied, began)
+	if isNew {
+		r.Copied = append(slices.Clip(r.Copied), began)
+	}
+	return isNew
+}
+
+// askForCopy asks a namesake for its backlog, if that is older and has not been copied.
+func (s *subscriber) askForCopy(c *heardClaim) {
+	t, r, d := s.t, s.header.Failover, s.durable(s.durableKey.Name)
+	began := c.Namesake.Began
+	if d == nil || r.Began.Since(began) <= 0 || slices.Contains(r.Copied, began) {
+		return
+	}
+	s.beginSuccession(d, jmsFilter)
+	s.endSuccessionLater(d)
+	request := &copyRequest{Began: r.Began, To: successor{ID: d.Dest.ID, Key: d.Successor.Key}}
+	if c.from.HasTTL() {
+		for _, p := range t.network.Directory().Peers(network.PeerLinked, network.PeerAway) {
+			request.Peers = append(request.Peers, p.ID)
+		}
+	}
+	r.CopiedUntil = t.rt.Wall() + copyMargin.Milliseconds()
+	s.save()
+	t.send(c.from, sessionMessage{ClientID: c.ClientID, Login: c.Login, Copy: request})
+}
+
+// endSuccessionLater frees the memory with which d detects duplicate copies. A copy that still runs
+// then is refused, and is asked for again.
+func (s *subscriber) endSuccessionLater(d *dest.Durable) {
+	loop.Stop(&s.namesakes.copyEnd)
+	s.namesakes.copyEnd = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
+		if s.arrival == nil {
+			d.Successor = nil
+		}
+	})
+}
+
+// onCopyMessage handles a session message with Copy or Copied.
+func (t *Subscribers) onCopyMessage(m *sessionMessage, from roaming.Route) {
+	s := asSubscriber(t.byClientID[m.ClientID])
+	if s == nil || s.header.Failover == nil || s.header.left() || t.rt.Stopping() ||
+		t.sessionFor(m.ClientID, s.header.Login, from) == nil {
+		return
+	}
+	switch r := s.header.Failover; {
+	case m.Copied != nil:
+		if m.Copied.For == r.Began && r.noteCopied(m.Copied.Began) {
+			s.save()
+		}
+	// The requester has learned the login from a matching claim.
+	case m.Login == s.header.Login:
+		s.copyFor(m.Copy.Began).onRequest(m.Copy, from)
+	}
+}
+
+// copyEnd says that the subscription that began at For needs no more from the one of Began.
+type copyEnd struct {
+	Began roaming.ConnectTime `json:"began"`
+	For   roaming.ConnectTime `json:"for"`
+}
+
+// copyFor returns the copy for a newer namesake. The first call says when that was first heard of.
+func (s *subscriber) copyFor(began roaming.ConnectTime) *backlogCopy {
+	n := &s.namesakes
+	if n.newer == nil {
+		n.newer = map[roaming.ConnectTime]*backlogCopy{}
+	}
+	if n.newer[began] == nil {
+		n.newer[began] = &backlogCopy{s: s, until: s.t.rt.Wall() + copyMargin.Milliseconds(),
+			retry: firstSearch}
+	}
+	return n.newer[began]
+}
+
+// offerCopies tells the newer namesakes that the subscription has no consumer any more.
+func (s *subscriber) offerCopies() {
+	for _, began := range slices.Sorted(maps.Keys(s.namesakes.newer)) {
+		if c := s.namesakes.newer[began]; !c.isNeedless && c.request == nil {
+			c.offer()
+		}
+	}
+}
+
+// offer sends the claim to which the namesake answers with its request. If the route is broken, the
+// claims are repeated when a link opens.
+func (c *backlogCopy) offer() {
+	if c.to.Path != nil && c.isCurrent() {
+		c.s.t.network.Answer(c.to, c.s.claim())
+	}
+	c.to = roaming.Route{} // a consumer that closes after each message must not repeat the offer
+}
+
+func (c *backlogCopy) isCurrent() bool {
+	s := c.s
+	return s.t.byClientID[s.header.ClientID] == s.session && !s.header.left() && !s.t.rt.Stopping()
+}
+
+func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
+	s := c.s
+	c.to = from
+	if c.request != nil && c.request.To == request.To {
+		return // the copy is running
+	}
+	c.stop()
+	c.request = request
+	c.from = s.durable(s.durableKey.Name)
+	if c.isNeedless || c.from == nil {
+		c.finish()
+		return
+	}
+	c.copier = s.t.handovers.Copy(c.from, s.t.network, from.Path, request.To.ID, request.To.Key,
+		func(m *message.Message) bool { return c.isOldEnough(m) && request.isInReach(m, from) })
+	c.echoAt = s.t.rt.Mono() + copyMargin
+	c.echoes = 0
+	c.round()
+}
+
+func (c *backlogCopy) isOldEnough(m *message.Message) bool {
+	sent := network.SentAt(m)
+	return m.BrokerInTime < c.until || (len(m.BrokerPath) > 0 && sent < c.until)
+}
+
+// isInReach reports whether the TTLs let a message reach the new subscription, through this broker
+// or straight from its origin.
+func (r *copyRequest) isInReach(m *message.Message, to roaming.Route) bool {
+	if to.Allows(len(m.BrokerPath)) {
+		return true
+	}
+	origin := m.BrokerPath[0]
+	return origin == to.Broker() || slices.Contains(r.Peers, origin)
+}
+
+func (c *backlogCopy) round() {
+	s := c.s
+	if !c.isCurrent() || c.from != s.durable(s.durableKey.Name) {
+		c.fail()
+		return
+	}
+	isLast := c.echoes == 2
+	c.copier.Round(func(err error) {
+		// An absent neighbour, or an earlier broker of this session, may still have messages for it.
+		mayGetMore := s.t.network.Directory().AnyAway() || len(s.header.Sources) > 0
+		switch {
+		case err != nil:
+			c.fail()
+		case isLast:
+			c.isNeedless = true
+			c.finish()
+		case s.t.rt.Mono() < c.echoAt || mayGetMore:
+			c.timer = s.t.rt.After(roundPause, c.round)
+		default:
+			c.askForLateMessages()
+		}
+	})
+}
+
+// askForLateMessages asks the other brokers whether messages are on their way to this broker.
+func (c *backlogCopy) askForLateMessages() {
+	s, copier := c.s, c.copier
+	echoed := func(incomplete bool) {
+		if c.copier != copier { // the copy has ended meanwhile
+			return
+		}
+		c.echoes++
+		c.echoAt = s.t.rt.Mono() + copyMargin
+		if incomplete {
+			c.echoes = 0
+			c.echoAt += endGap
+		}
+		c.round()
+	}
+	claim := s.claim()
+	claim.Ending = s.ending()
+	if !s.t.network.Flood(claim, echoed) {
+		c.fail()
+	}
+}
+
+func (c *backlogCopy) finish() {
+	s := c.s
+	s.send(c.to, sessionMessage{Copied: &copyEnd{Began: s.header.Failover.Began,
+		For: c.request.Began}})
+	c.stop()
+}
+
+// fail ends the copy, and offers it again later.
+func (c *backlogCopy) fail() {
+	c.stop()
+	c.timer = c.s.t.rt.After(c.retry, c.offer)
+	c.retry = min(2*c.retry, lastSearch)
+}
+
+func (c *backlogCopy) stop() {
+	loop.Stop(&c.timer)
+	if c.copier != nil {
+		c.copier.Stop()
+	}
+	c.copier = nil
+	c.request = nil
+}

@@ -1,0 +1,232 @@
+package sessions
+
+import (
+	"cmp"
+	"slices"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/network/roaming"
+)
+
+// Two subscriptions on different brokers are namesakes if their client id, name, user, topic and
+// selector match, but nothing proves that they are one client's. The client may have restarted on
+// the other broker, or there may be two clients (twins). What follows harms neither:
+//
+//   - Both subscriptions stay, and both collect all messages.
+//   - The newer one gets a copy of the older one's backlog, once (subscriber_copy.go).
+//   - A message that the client may have consumed from a namesake gets the redelivered flag.
+//
+// The clients are known to be twins if the older connection answers a probe after the newer one has
+// opened. There is then no copy and no flag.
+
+// probeTime is how long a connection has to answer a probe. The rest of roaming.AnswerTime is for
+// the session state.
+const probeTime = roaming.AnswerTime / 2
+
+// heardClaim is the claim of a namesake, with the route to its broker.
+type heardClaim struct {
+	roaming.Claim
+	from roaming.Route
+}
+
+// namesakes is what a session knows of its namesakes, in memory.
+type namesakes struct {
+	// answers has the claims that have come during the latest connect, until its consumer opens.
+	answers []heardClaim
+	// mayBeUnheard means that the latest connect may have come from a namesake that is unknown here.
+	mayBeUnheard bool
+	// newer has the namesakes that may need this session's backlog, by their Began.
+	newer map[roaming.ConnectTime]*backlogCopy
+	// metBy is the Number of the connection for which the answers were last evaluated.
+	metBy uint64
+	// copyEnd ends the detection of duplicate copies.
+	copyEnd loop.Timer
+}
+
+// onOtherLogin handles a claim whose login is not that of this broker's session, and calls answered.
+func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route, answered func()) {
+	s := asSubscriber(t.byClientID[c.ClientID])
+	switch {
+	case s == nil || s.header.Failover == nil || s.header.left() || t.takesNoPart():
+	case t.sessionFor(c.ClientID, s.header.Login, from) == nil:
+	case s.header.Failover.Continues(c.Login, c.ConnectTime):
+		if c.State != roaming.Connected { // else that broker repeats its claim when the consumer closes
+			t.network.Answer(from, s.claim())
+		}
+	case s.isNamesake(c):
+		s.onNamesake(heardClaim{*c, from}, answered)
+		return
+	}
+	answered()
+}
+
+func (s *subscriber) isNamesake(c *roaming.Claim) bool {
+	return c.State != roaming.Left && s.subscriptions[jmsFilter] != nil &&
+		s.header.Failover.Matches(c.Namesake)
+}
+
+func (s *subscriber) onNamesake(c heardClaim, answered func()) {
+	s.noteNamesake(&c)
+	answer := func(isTwin bool) {
+		if isTwin {
+			s.noteTwin(&c)
+		}
+		if s.t.byClientID[c.ClientID] == s.session && c.from.Flooded {
+			own := s.claim()
+			own.Namesake.IsTwin = isTwin
+			s.t.network.Answer(c.from, own)
+		}
+		answered()
+	}
+	if c.State != roaming.Connecting || s.conn == nil || !s.conn.Probe(probeTime, answer) {
+		answer(false)
+	}
+}
+
+// noteNamesake records a namesake's claim, and asks for its backlog if this session lacks that.
+func (s *subscriber) noteNamesake(c *heardClaim) {
+	h, r := &s.header, s.header.Failover
+	isLater := c.ConnectTime > h.ConnectTime
+	isNewUse := isLater && !slices.Contains(r.UsedSince, c.Namesake.Began)
+	if isNewUse {
+		r.UsedSince = append(slices.Clip(r.UsedSince), c.Namesake.Began)
+	}
+	if isNewUse || !r.HasNamesake {
+		r.HasNamesake = true
+		s.save()
+	}
+	if d := s.durable(s.durableKey.Name); d != nil && isLater {
+		d.SeenOn = cmp.Or(s.t.network.Directory().Name(c.from.Broker()), string(c.from.Broker()))
+		d.MayBeAbandoned = !r.HasTwin
+	}
+	if c.Namesake.IsTwin {
+		s.noteTwin(c)
+		return
+	}
+	if s.conn != nil && !isLater { // the client may have come from there
+		s.shareUntil(c.usedUntil(h.ConnectTime))
+	}
+	if c.Namesake.Began > r.Began {
+		s.copyFor(c.Namesake.Began).to = c.from
+	} else if c.State == roaming.Offline {
+		s.askForCopy(c)
+	}
+}
+
+// noteTwin records that a namesake is another client's, so neither needs the other's backlog.
+func (s *subscriber) noteTwin(c *heardClaim) {
+	r, began := s.header.Failover, c.Namesake.Began
+	if d := s.durable(s.durableKey.Name); d != nil {
+		d.SeenOn = ""
+		d.MayBeAbandoned = false
+	}
+	r.HasTwin = true
+	if began > r.Began {
+		s.copyFor(began).isNeedless = true
+	}
+	r.UsedSince = slices.DeleteFunc(r.UsedSince, func(t roaming.ConnectTime) bool { return t == began })
+	r.noteCopied(began)
+	s.save()
+}
+
+// usedUntil returns the last time at which a client that connects here at a given time can have
+// consumed from a namesake.
+func (c *heardClaim) usedUntil(connect roaming.ConnectTime) roaming.ConnectTime {
+	if c.State == roaming.Connected {
+		return connect
+	}
+	return min(c.Namesake.Used, connect)
+}
+
+func (s *subscriber) shareUntil(t roaming.ConnectTime) {
+	r := s.header.Failover
+	if until := s.t.network.WallTimeOf(t); t != 0 && until > r.SharedUntil {
+		r.SharedUntil = until
+		s.save()
+		s.markShared()
+	}
+}
+
+// markShared makes the session's durable subscriptions flag the messages up to SharedUntil.
+func (s *subscriber) markShared() {
+	if r := s.header.Failover; r != nil {
+		for _, d := range s.allDurables() {
+			d.MarkSharedUntil(r.SharedUntil)
+		}
+	}
+}
+
+// meetNamesakes is called when a consumer has opened, before it gets a message.
+func (s *subscriber) meetNamesakes() {
+	h, r, n := &s.header, s.header.Failover, &s.namesakes
+	answers := slices.DeleteFunc(n.answers, func(c heardClaim) bool {
+		return r.Continues(c.Login, c.ConnectTime) || !s.isNamesake(&c.Claim) ||
+			!s.isReadable(s.subscriptions[jmsFilter], c.from)
+	})
+	isNewConnect := s.claimedBy != n.metBy
+	if isNewConnect {
+		isSilent := func(began roaming.ConnectTime) bool {
+			return !slices.ContainsFunc(answers, func(c heardClaim) bool { return c.Namesake.Began == began })
+		}
+		// Nobody can say when a namesake was last used that is out of reach, or has been deleted.
+		if n.mayBeUnheard || slices.ContainsFunc(r.UsedSince, isSilent) {
+			s.shareUntil(h.ConnectTime)
+		}
+		r.UsedSince = nil
+	}
+	for _, c := range answers {
+		s.noteNamesake(&c)
+	}
+	n.answers = nil
+	n.metBy = s.claimedBy
+	s.markShared()
+	if isNewConnect || !r.IsOpen {
+		r.IsOpen = true
+		s.save()
+	}
+}
+
+// leaveNamesakes is called when the consumer has closed.
+func (s *subscriber) leaveNamesakes() {
+	r := s.header.Failover
+	r.Used = s.t.network.NextConnectTime(0)
+	// Without a namesake the time is not worth a write. A restart then takes its own time for it.
+	if r.HasNamesake {
+		r.IsOpen = false
+		s.save()
+	}
+	s.offerCopies()
+}
+
+// restoreNamesakes is called after a restart.
+func (s *subscriber) restoreNamesakes() {
+	r := s.header.Failover
+	if r.IsOpen {
+		r.Used = s.t.network.NextConnectTime(0)
+	}
+	// The restart has forgotten which messages were copied, and a peer may still bring them directly.
+	r.SharedUntil = max(r.SharedUntil, r.CopiedUntil)
+	s.markShared()
+}
+
+// mayHaveMissedClaims reports whether this broker has started, or a link has opened or closed, since
+// the session's last connect.
+func (s *subscriber) mayHaveMissedClaims() bool { return s.since <= s.t.relinked }
+
+// mayHaveAbsentNamesake reports whether a neighbour that is away has a subscription with a claim's
+// client id and name, from which the client may have come.
+func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool {
+	if c.Namesake == nil || c.State != roaming.Connecting {
+		return false
+	}
+	// The TTLs may keep the two brokers apart, as they do two spokes of a hub.
+	if !from.Allows(1) && !c.Namesake.HasAbsentPeer {
+		return false
+	}
+	for _, l := range t.directory.byClientID[c.ClientID] {
+		if !l.Left && t.directory.isAbsent(l.peer) && t.network.IsKnown(l.peer) {
+			return true
+		}
+	}
+	return false
+}

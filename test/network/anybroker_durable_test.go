@@ -1,0 +1,83 @@
+package network
+
+import "slices"
+
+// This file has the durable subscribers of anyBrokerRun that share one topic.
+
+// movers are the subscribers that change their broker. steady only fails over, restarted is a new
+// process at each move, and mixed does either.
+var movers = []string{"steady", "restarted", "mixed"}
+
+// addSubscribers adds the movers, and on each broker a twin that never moves.
+func (r *anyBrokerRun) addSubscribers() {
+	for _, at := range r.brokers {
+		r.add("sub %s topic://news as twin-%[1]s id=twin durable=s stays", at)
+		r.wanted["twin-"+at] = nil
+	}
+	for _, mover := range movers {
+		r.startMover(mover, r.pick(r.usable...))
+		r.wanted[mover] = nil
+	}
+	r.add("run 2s")
+	if r.hasSecrets {
+		r.addSecretTwin()
+	}
+}
+
+// addSecretTwin leaves a backlog that no copy may take to another broker.
+func (r *anyBrokerRun) addSecretTwin() {
+	r.add("sub a topic://secret as keeper id=vault durable=s\nrun 1s\nclose keeper")
+	r.send("a", "topic://secret")
+	r.add("sub b topic://secret as stranger id=vault durable=s stays")
+	r.wanted["stranger"] = nil
+}
+
+func (r *anyBrokerRun) startMover(mover, at string) {
+	transport := " failover"
+	if mover == "restarted" {
+		transport = r.pick(transport, "")
+	}
+	r.add("sub %s topic://news as %s durable=s%s", at, mover, transport)
+	r.moverAt[mover] = at
+}
+
+// move reconnects a mover to a broker, which may be its present one.
+func (r *anyBrokerRun) move(mover, to string) {
+	if mover == "steady" || (mover == "mixed" && r.random.IntN(2) == 0) {
+		r.add("failover %s %s", mover, to)
+		r.moverAt[mover] = to
+	} else {
+		r.startMover(mover, to)
+	}
+	r.add("run %s", r.pick("300ms", "4s"))
+}
+
+// moveSubscriber lets a mover miss some messages, and then connect to any broker. Its last broker
+// may not have noticed the end of its connection by then.
+func (r *anyBrokerRun) moveSubscriber() {
+	mover, to := r.pick(movers...), r.pick(r.usable...)
+	noticed := "0s"
+	if to != r.moverAt[mover] { // a broker refuses a new process while it has the old connection
+		noticed = r.pick("0s", "20s")
+	}
+	r.add("kill %s noticed=%s", mover, noticed)
+	r.publishNews()
+	r.move(mover, to)
+	if r.random.IntN(2) == 0 {
+		r.publishNews()
+	}
+	r.add("run %s", noticed)
+}
+
+func (r *anyBrokerRun) publishNews() { r.sendNews(r.pick(r.usable...)) }
+
+func (r *anyBrokerRun) sendNews(at string) {
+	clients := slices.Clone(movers)
+	for _, twin := range r.brokers {
+		// With a TTL of 1, the hub reaches all spokes, and a spoke only the hub.
+		if len(r.usable) == len(r.brokers) || at == "a" || slices.Contains(r.usable, twin) {
+			clients = append(clients, "twin-"+twin)
+		}
+	}
+	r.send(at, "topic://news", clients...)
+}
