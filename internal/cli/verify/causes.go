@@ -55,8 +55,8 @@ var (
 		Text: "A transaction's sends took effect, but a message that it had consumed came again.",
 		Fix:  outlastOutages}
 	subscriberMoved = &Cause{Code: "SUBSCRIBER_MOVED", Promise: "durable subscribers",
-		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
-			" a backlog or gets messages again.",
+		Text: "A durable subscriber that changes its broker has a subscription on each, so it gets" +
+			" messages again. Between ActiveMQ brokers, it also misses a backlog.",
 		Fix: setRoaming}
 	publicationLost = &Cause{Code: "PUBLICATION_LOST", Promise: "no loss",
 		Text: "A topic's message never reached a connected subscriber, although no client lost its" +
@@ -83,7 +83,8 @@ var (
 		Fix: "Consume in a transaction."}
 	resentElsewhere = &Cause{Code: "RESENT_ELSEWHERE",
 		Text: "A producer repeated an unconfirmed send after a failover within the network.",
-		Fix:  setRoaming}
+		Fix: "A Hopwire broker drops such a repeat if it can ask the first broker. In ActiveMQ, let" +
+			" the client fail over only between the brokers of one store."}
 	repeatedElsewhere = &Cause{Code: "REPEATED_ELSEWHERE",
 		Text: "A sender repeated a message on another broker of the network, which did not know its id.",
 		Fix: `Set roamingClients="true" on each broker. A repeat is then dropped while the first` +

@@ -148,8 +148,7 @@ var bridgeReasons = []ReasonText{
 		"The announcement was malformed, was not sent to the group, had a scheme other than `tcp` or" +
 			" `nio`, or exceeded the limit on discovered peers."},
 	{Followed, "a durable subscription moved to the broker of its subscriber", "",
-		"With [`roamingClients`](../networks/roaming.md) or `followDurable`, the empty subscription" +
-			" here is deleted after the handover. The counter counts subscriptions."},
+		"The empty subscription here is deleted after the handover. The counter counts subscriptions."},
 	{Orphaned, "no bridge forwards this network durable subscription",
 		"run hopwire adopt-durable CLIENT NAME to forward its messages",
 		"Its bridge was renamed or removed or no longer carries the topic, or its peer is retired." +

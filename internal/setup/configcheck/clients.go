@@ -8,8 +8,7 @@ import (
 	"hopwire/internal/setup/topology"
 )
 
-// checkClients finds the brokers that send their clients to other brokers, where those do not get
-// what one broker would give.
+// checkClients finds the settings that fail clients which use several brokers.
 func (r *Report) checkClients() {
 	for _, n := range r.network.Nodes {
 		r.checkRepeats(n)
@@ -20,16 +19,6 @@ func (r *Report) checkClients() {
 			continue
 		}
 		r.checkLeftOut(n)
-		open := Opened(n.Broker)
-		i := slices.IndexFunc(open, func(t *config.Transport) bool { return t.Cluster != nil })
-		if i < 0 {
-			continue
-		}
-		r.add(Risk, ClientsMove, open[i].Pos,
-			"updateClusterClients sends clients to other brokers, and roamingClients is off",
-			"a durable subscriber that moves misses its backlog or gets it twice, and a client id can"+
-				" be connected twice",
-			`set roamingClients="true" on each Hopwire broker of the network`)
 	}
 }
 

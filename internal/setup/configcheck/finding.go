@@ -87,7 +87,6 @@ const (
 	ListsContradict Rule = "lists-contradict"
 	LowTTL          Rule = "low-ttl"
 	OneHopDevices   Rule = "one-hop-devices"
-	ClientsMove     Rule = "clients-move"
 	ClientsStay     Rule = "clients-stay"
 	RepeatsMissed   Rule = "repeats-missed"
 	UsersDiffer     Rule = "users-differ"

@@ -33,8 +33,8 @@ var suggestions = []struct {
 	appliesTo    func(*Report, *topology.Node) bool
 }{
 	{Suggestion{Setting: "roamingClients", Edit: `set roamingClients="true" on <broker>`,
-		Effect: "a client that fails over to another broker, as with randomize=true, keeps its durable" +
-			" subscription, and its resends are dropped or flagged",
+		Effect: "a durable subscriber that restarts on another broker takes its subscription along," +
+			" instead of getting a copy with repeats",
 		Price: "a client id can be connected only once in the network, logins and subscriptions wait" +
 			" for the other brokers, and connectors without a TTL reach any distance"},
 		true, (*Report).lacksRoaming},

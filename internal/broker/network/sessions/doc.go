@@ -10,6 +10,7 @@
 //	source, pull   a place where messages wait for a session; the successor's request for them
 //	history        what the client has acknowledged and unsubscribed
 //	listing        a broker's record of a durable subscription on a neighbour
+//	namesake       a subscription on another broker that may be the same client's, without proof
 //	kept messages  those that wait in a network durable subscription for an absent neighbour
 //
 // The session of an MQTT client is a [Device]. It has the client's subscriptions, the packet ids of
@@ -18,7 +19,8 @@
 // The package also maps MQTT's names to ActiveMQ's. Package front/mqtt implements the protocol.
 //
 // A durable subscription of another protocol is a session with one subscription. These sessions
-// have a table of their own, [Subscribers].
+// have a table of their own, [Subscribers]. By default they move only with proof
+// (subscriber_proof.go), and are otherwise copied (subscriber_namesake.go).
 //
 // Both kinds of session move in the same way, so they share most of their code:
 //

@@ -229,8 +229,14 @@ func (s *subscriber) chooseDefinition(wanted *Subscription, all []*sessionState)
 // states, and reports whether there were any. As on a single broker, their messages are deleted.
 func (s *subscriber) keepOnly(definition string, states ...*sessionState) (removed bool) {
 	if sub := s.subscriptions[jmsFilter]; sub != nil && definitionOf(sub) != definition {
-		s.remove(sub)
-		removed = true
+		if s.isOnlyCopy {
+			// Package dest replaces the subscription. It does so without an unsubscribe, which would make
+			// the neighbours delete the messages that are on their way.
+			s.forget(sub)
+		} else {
+			s.remove(sub)
+			removed = true
+		}
 	}
 	for _, st := range states {
 		if len(st.Subscriptions) > 0 && definitionOf(st.Subscriptions[0]) != definition {

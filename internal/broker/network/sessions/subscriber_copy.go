@@ -39,6 +39,7 @@ type copyRequest struct {
 // backlogCopy is the state of the copy for one newer namesake.
 type backlogCopy struct {
 	s     *subscriber
+	began roaming.ConnectTime // of the namesake
 	to    roaming.Route
 	until int64 // messages from before this time are copied, in ms since the epoch
 	// isNeedless means that the namesake is a twin's, or has had the whole copy.
@@ -106,7 +107,7 @@ func (t *Subscribers) onCopyMessage(m *sessionMessage, from roaming.Route) {
 		}
 	// The requester has learned the login from a matching claim.
 	case m.Login == s.header.Login:
-		s.copyFor(m.Copy.Began).onRequest(m.Copy, from)
+		s.copyFor(m.Copy.Began, from).onRequest(m.Copy, from)
 	}
 }
 
@@ -117,22 +118,28 @@ type copyEnd struct {
 }
 
 // copyFor returns the copy for a newer namesake. The first call says when that was first heard of.
-func (s *subscriber) copyFor(began roaming.ConnectTime) *backlogCopy {
+func (s *subscriber) copyFor(began roaming.ConnectTime, at roaming.Route) *backlogCopy {
 	n := &s.namesakes
 	if n.newer == nil {
-		n.newer = map[roaming.ConnectTime]*backlogCopy{}
+		n.newer = map[message.BrokerID]*backlogCopy{}
 	}
-	if n.newer[began] == nil {
-		n.newer[began] = &backlogCopy{s: s, until: s.t.rt.Wall() + copyMargin.Milliseconds(),
-			retry: firstSearch}
+	c := n.newer[at.Broker()]
+	if c != nil && c.began == began {
+		return c
 	}
-	return n.newer[began]
+	if c != nil { // that broker has replaced its subscription
+		c.stop()
+	}
+	c = &backlogCopy{s: s, began: began, until: s.t.rt.Wall() + copyMargin.Milliseconds(),
+		retry: firstSearch}
+	n.newer[at.Broker()] = c
+	return c
 }
 
 // offerCopies tells the newer namesakes that the subscription has no consumer any more.
 func (s *subscriber) offerCopies() {
-	for _, began := range slices.Sorted(maps.Keys(s.namesakes.newer)) {
-		if c := s.namesakes.newer[began]; !c.isNeedless && c.request == nil {
+	for _, broker := range slices.Sorted(maps.Keys(s.namesakes.newer)) {
+		if c := s.namesakes.newer[broker]; !c.isNeedless && c.request == nil {
 			c.offer()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
 )
 
 // Two subscriptions on different brokers are namesakes if their client id, name, user, topic and
@@ -23,6 +24,10 @@ import (
 // the session state.
 const probeTime = roaming.AnswerTime / 2
 
+// maxUsedSince limits failoverRecord.UsedSince. A full list is replaced by an entry for which no
+// namesake answers, so the next connect flags all that is pending.
+const maxUsedSince = 1024
+
 // heardClaim is the claim of a namesake, with the route to its broker.
 type heardClaim struct {
 	roaming.Claim
@@ -35,8 +40,8 @@ type namesakes struct {
 	answers []heardClaim
 	// mayBeUnheard means that the latest connect may have come from a namesake that is unknown here.
 	mayBeUnheard bool
-	// newer has the namesakes that may need this session's backlog, by their Began.
-	newer map[roaming.ConnectTime]*backlogCopy
+	// newer has the namesakes that may need this session's backlog, by their brokers.
+	newer map[message.BrokerID]*backlogCopy
 	// metBy is the Number of the connection for which the answers were last evaluated.
 	metBy uint64
 	// copyEnd ends the detection of duplicate copies.
@@ -89,6 +94,9 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 	isLater := c.ConnectTime > h.ConnectTime
 	isNewUse := isLater && !slices.Contains(r.UsedSince, c.Namesake.Began)
 	if isNewUse {
+		if len(r.UsedSince) == maxUsedSince {
+			r.UsedSince = []roaming.ConnectTime{someTime}
+		}
 		r.UsedSince = append(slices.Clip(r.UsedSince), c.Namesake.Began)
 	}
 	if isNewUse || !r.HasNamesake {
@@ -107,7 +115,7 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 		s.shareUntil(c.usedUntil(h.ConnectTime))
 	}
 	if c.Namesake.Began > r.Began {
-		s.copyFor(c.Namesake.Began).to = c.from
+		s.copyFor(c.Namesake.Began, c.from).to = c.from
 	} else if c.State == roaming.Offline {
 		s.askForCopy(c)
 	}
@@ -122,7 +130,7 @@ func (s *subscriber) noteTwin(c *heardClaim) {
 	}
 	r.HasTwin = true
 	if began > r.Began {
-		s.copyFor(began).isNeedless = true
+		s.copyFor(began, c.from).isNeedless = true
 	}
 	r.UsedSince = slices.DeleteFunc(r.UsedSince, func(t roaming.ConnectTime) bool { return t == began })
 	r.noteCopied(began)

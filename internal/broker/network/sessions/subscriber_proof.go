@@ -122,11 +122,11 @@ func (t *Subscribers) prove(cl *claim, s *subscriber) {
 // subscription may come from another broker, or if a namesake's answer decides which messages are
 // flagged. A new subscription begins at once, because it would miss messages meanwhile.
 func (cl *claim) needsAnswers(s *subscriber) bool {
-	if s == nil {
-		return cl.conn.Info.FailoverReconnect
+	if cl.conn.Info.FailoverReconnect || (s != nil && s.header.left()) {
+		return true
 	}
-	return cl.conn.Info.FailoverReconnect || s.header.left() ||
-		(s.continuesFor(cl) && (s.header.Failover.HasNamesake || s.mayHaveMissedClaims()))
+	resumes := cl.wanted != nil && s != nil && s.continuesFor(cl)
+	return resumes && (s.header.Failover.HasNamesake || s.mayHaveMissedClaims())
 }
 
 // continuesFor reports whether the session has collected all of a claim's messages since its Began.

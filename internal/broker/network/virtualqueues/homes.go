@@ -220,7 +220,7 @@ func (t *homes) onRemoved(d *dest.Destination) {
 }
 
 // withdraw is called when a queue has been deleted here. A former home goes on collecting for the
-// other homes. If a mere copy is deleted, its homes are forgotten until a new link tells of them.
+// other homes. If a mere copy is deleted, its homes are forgotten until a new link reports them.
 func (t *homes) withdraw(name string, q *sharedQueue, isInactive bool) {
 	wasHome := t.isHome(name)
 	switch {
