@@ -81,6 +81,8 @@ type claim struct {
 	kept      []*sessionState // the session states that stand for kept messages
 	contested bool            // another broker has said that the session is connected there
 	namesakes []heardClaim    // the claims with other logins, in the scope Failover
+	// hasAbsentNamesake means that a broker which is away has a subscription of the same name.
+	hasAbsentNamesake bool
 }
 
 // ask floods a claim. If it returns true, it calls ready when the other brokers have answered.

@@ -436,7 +436,7 @@ func (s *session) ending() *roaming.Ending {
 	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
 	e := &roaming.Ending{Age: max(0, age)}
 	for _, sub := range s.Subscriptions() {
-		if sub.Durable != "" && d.moves(sub) {
+		if sub.Durable != "" && (s.departure == nil || s.departure.moves(sub)) {
 			e.Topics = append(e.Topics, sub.Topic)
 		}
 	}

@@ -27,7 +27,7 @@ func (t *table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 	if c.Ending != nil {
 		return t.mayHaveMessagesFor(c.Ending, from)
 	}
-	if t.directory.absentHolds(c.ClientID, c.Login) || t.mayHaveAbsentNamesake(c, from) {
+	if t.directory.absentHolds(c.ClientID, c.Login) {
 		return true
 	}
 	s := t.byClientID[c.ClientID]

@@ -172,7 +172,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.delivered = nil
 	if cl.Namesake != nil {
 		s.namesakes.answers = cl.namesakes
-		s.namesakes.mayBeUnheard = cl.incomplete && s.mayHaveMissedClaims() && s.continuesFor(cl)
+		s.namesakes.mayBeUnheard = cl.hasAbsentNamesake && s.mayHaveMissedClaims() && s.continuesFor(cl)
 		if s.renewRecord(cl) { // the earlier brokers must learn the new login
 			defer func() { s.t.network.Flood(s.claim(), nil) }()
 		}

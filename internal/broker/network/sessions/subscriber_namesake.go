@@ -224,7 +224,7 @@ func (s *subscriber) mayHaveMissedClaims() bool { return s.since <= s.t.relinked
 // mayHaveAbsentNamesake reports whether a neighbour that is away has a subscription with a claim's
 // client id and name, from which the client may have come.
 func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool {
-	if c.Namesake == nil || c.State != roaming.Connecting {
+	if c.State != roaming.Connecting {
 		return false
 	}
 	// The TTLs may keep the two brokers apart, as they do two spokes of a hub.

@@ -195,6 +195,36 @@ func (r *failoverRecord) merge(earlier *failoverRecord) {
 	}
 }
 
+// sortClaim handles a claim in the scope Failover. Only one with the session's login may move it.
+func (t *Subscribers) sortClaim(c *roaming.Claim, from roaming.Route, answered func()) {
+	cl, s := t.claims[c.ClientID], asSubscriber(t.byClientID[c.ClientID])
+	if c.Namesake.IsAbsent {
+		if cl != nil {
+			cl.hasAbsentNamesake = true
+		}
+		answered()
+		return
+	}
+	if t.mayHaveAbsentNamesake(c, from) {
+		t.network.Answer(from, roaming.Claim{ClientID: c.ClientID, State: roaming.Offline,
+			Namesake: &roaming.Namesake{IsAbsent: true}})
+	}
+	t.followLogin(c, from)
+	if cl != nil && cl.Login != c.Login {
+		cl.namesakes = append(cl.namesakes, heardClaim{*c, from})
+	}
+	if s == nil || s.header.Login != c.Login {
+		t.noteClaim(c, from)
+		t.onOtherLogin(c, from, answered)
+		return
+	}
+	judge := func() { t.judgeClaim(c, from, answered) }
+	hasMoved := s.conn != nil && c.State != roaming.Left && c.ConnectTime > s.header.ConnectTime
+	if !hasMoved || !s.closeIfMoved(judge) {
+		judge()
+	}
+}
+
 // followLogin gives this broker's session the login of a claim that continues the session. A claim
 // of a connect does not count, because that connect may still be refused.
 func (t *Subscribers) followLogin(c *roaming.Claim, from roaming.Route) {

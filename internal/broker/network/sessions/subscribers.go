@@ -76,22 +76,10 @@ func (t *Subscribers) Restore(records []store.Record) {
 // Claimed implements roaming.Sessions.
 func (t *Subscribers) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	if c.Namesake != nil && t.needsProof() {
-		t.followLogin(c, from)
-		cl, s := t.claims[c.ClientID], asSubscriber(t.byClientID[c.ClientID])
-		if cl != nil && cl.Login != c.Login {
-			cl.namesakes = append(cl.namesakes, heardClaim{*c, from})
-		}
-		if s == nil || s.header.Login != c.Login {
-			t.noteClaim(c, from)
-			t.onOtherLogin(c, from, answered)
-			return
-		}
-		hasMoved := s.conn != nil && c.State != roaming.Left && c.ConnectTime > s.header.ConnectTime
-		if hasMoved && s.closeIfMoved(func() { t.judgeClaim(c, from, answered) }) {
-			return
-		}
+		t.sortClaim(c, from, answered)
+	} else {
+		t.judgeClaim(c, from, answered)
 	}
-	t.judgeClaim(c, from, answered)
 }
 
 func (t *Subscribers) judgeClaim(c *roaming.Claim, from roaming.Route, answered func()) {
