@@ -151,10 +151,13 @@ func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 	r.User = cl.Namesake.User
 	r.HasNoUser = false
 	// Only an unsettled session can have older copies.
-	if !h.Unsettled || h.left() || h.Failover == nil {
+	if h.Unsettled && !h.left() && h.Failover != nil {
+		r.Former = h.Failover.Former
+		if isNewLogin {
+			r.addFormer(roaming.FormerLogin{Login: h.Login, Until: h.ConnectTime})
+		}
+	} else {
 		r.Former = nil
-	} else if r.Former = h.Failover.Former; isNewLogin {
-		r.addFormer(roaming.FormerLogin{Login: h.Login, Until: h.ConnectTime})
 	}
 	if isNewLogin && len(cl.states) > 0 && s.subscriptions[jmsFilter] != nil {
 		// The subscription here has collected what the client has consumed on its last broker.
