@@ -65,7 +65,7 @@ func (n *plainNetwork) send() {
 	}
 }
 
-// expectAll waits until each application has all its messages, and checks what else it has received.
+// expectAll waits until each application has all its messages, and checks the other ones.
 func (n *plainNetwork) expectAll(after string) {
 	n.t.Helper()
 	for _, r := range n.applications {

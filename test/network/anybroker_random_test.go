@@ -87,7 +87,7 @@ func (r *anyBrokerRun) addShape(level string) {
 	options := ttl + r.pick("", " decrease=true") + " maxReconnectDelay=2000"
 	switch guard {
 	case "list":
-		options += r.pick(" excluded=(topic://secret)", " excluded=(topic://secret,topic://VirtualTopic.>)")
+		options += " excluded=(topic://secret" + r.pick("", ",topic://VirtualTopic.>") + ")"
 	case "permissions":
 		options += " userName=net"
 	}

@@ -75,8 +75,8 @@ func (s *Durable) MarkArrivalsBefore(wall, leadMs int64) {
 	s.gap.leadMs = leadMs
 }
 
-// MarkSharedUntil marks the messages that have come or were sent up to a time in ms since the epoch,
-// whenever they leave. Until then the subscriber may have used another subscription.
+// MarkSharedUntil marks the messages that have come or were sent up to a time in ms since the
+// epoch, whenever they leave. Until then the subscriber may have used another subscription.
 func (s *Durable) MarkSharedUntil(wall int64) { s.gap.sharedUntil = wall }
 
 // EndGap stops the marking of messages that arrive. The earlier ones are still marked, because a

@@ -113,6 +113,18 @@ func TestAGroupHasOneConsumerWithoutRoamingClients(t *testing.T) {
 	}
 }
 
+// These clients never fail over, so each change of the broker makes a copy. A copy has repeats,
+// and is mixed with new messages.
+func TestADurableSubscriberMissesNothingWithoutRoamingClients(t *testing.T) {
+	s := Search{NoRoaming: true, Features: []Feature{Durables, Transactions, Hubs, Distances}}
+	s.First, s.Seeds = seeds(t)
+	for _, f := range s.Run(t.Context()).Findings {
+		if f.Kind != "repeat in a durable subscription" && f.Kind != "order in a durable subscription" {
+			t.Errorf("%s in the seeds %v; the first, shrunk:\n%s", f.Kind, f.Seeds, f.Transcript)
+		}
+	}
+}
+
 func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
 	for kind, features := range map[string][]Feature{
 		"answer to connect":                {ClientIDs},

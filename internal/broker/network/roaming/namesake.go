@@ -26,7 +26,7 @@ type Namesake struct {
 	Former []FormerLogin `json:"former,omitempty"`
 	// HasAbsentPeer, in the claim of a connect, means that a peer of the claiming broker is away.
 	HasAbsentPeer bool `json:"hasAbsentPeer,omitempty"`
-	// IsAbsent, in an answer, stands for a subscription on a broker that is away. It is all that is set.
+	// IsAbsent, in an answer, stands for a subscription on a broker that is away.
 	IsAbsent bool `json:"absent,omitempty"`
 	// IsTwin, in an answer, means that the consumer has answered a probe after the claim had come.
 	IsTwin bool `json:"twin,omitempty"`

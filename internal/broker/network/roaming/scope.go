@@ -50,9 +50,9 @@ func (s Scope) reachOf(l *channels.Link) int {
 	return reach
 }
 
-// trusts reports whether a link's peer may make claims. In the scopes Durables and Failover any peer
-// may: a claim there closes no live connection, and takes only what the link's user could also take
-// as a client. The scope Demand has no claims.
+// trusts reports whether a link's peer may make claims. In the scopes Durables and Failover any
+// peer may: a claim there closes no live connection, and takes only what the link's user could also
+// take as a client. The scope Demand has no claims.
 func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || (s != Devices && s != Clients) }
 
 // Scope returns the scope that the network was created with.

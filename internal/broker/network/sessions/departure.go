@@ -35,7 +35,7 @@ type Handovers interface {
 	// HandOverLocally moves the messages of from within the broker, until from.EndDiversion. It calls
 	// emptied during the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
-	// Copy is like HandOver for copies of the wanted messages. It begins with the Copier's first round.
+	// Copy is like HandOver for copies of the wanted messages. It begins with the first round.
 	Copy(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
 		key int64, wanted func(*message.Message) bool) roaming.Copier
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 )
@@ -48,7 +49,7 @@ type namesakes struct {
 	copyEnd loop.Timer
 }
 
-// onOtherLogin handles a claim whose login is not that of this broker's session, and calls answered.
+// onOtherLogin handles a claim whose login is not that of this broker's session.
 func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route, answered func()) {
 	s := asSubscriber(t.byClientID[c.ClientID])
 	switch {
@@ -132,7 +133,7 @@ func (s *subscriber) noteTwin(c *heardClaim) {
 	if began > r.Began {
 		s.copyFor(began, c.from).isNeedless = true
 	}
-	r.UsedSince = slices.DeleteFunc(r.UsedSince, func(t roaming.ConnectTime) bool { return t == began })
+	lists.Remove(&r.UsedSince, began)
 	r.noteCopied(began)
 	s.save()
 }
@@ -174,7 +175,8 @@ func (s *subscriber) meetNamesakes() {
 	isNewConnect := s.claimedBy != n.metBy
 	if isNewConnect {
 		isSilent := func(began roaming.ConnectTime) bool {
-			return !slices.ContainsFunc(answers, func(c heardClaim) bool { return c.Namesake.Began == began })
+			isFromIt := func(c heardClaim) bool { return c.Namesake.Began == began }
+			return !slices.ContainsFunc(answers, isFromIt)
 		}
 		// Nobody can say when a namesake was last used that is out of reach, or has been deleted.
 		if n.mayBeUnheard || slices.ContainsFunc(r.UsedSince, isSilent) {
@@ -217,8 +219,8 @@ func (s *subscriber) restoreNamesakes() {
 	s.markShared()
 }
 
-// mayHaveMissedClaims reports whether this broker has started, or a link has opened or closed, since
-// the session's last connect.
+// mayHaveMissedClaims reports whether this broker has started, or a link has opened or closed,
+// since the session's last connect.
 func (s *subscriber) mayHaveMissedClaims() bool { return s.since <= s.t.relinked }
 
 // mayHaveAbsentNamesake reports whether a neighbour that is away has a subscription with a claim's

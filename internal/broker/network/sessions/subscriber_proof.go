@@ -242,9 +242,9 @@ func (t *Subscribers) followLogin(c *roaming.Claim, from roaming.Route) {
 	}
 }
 
-// closeIfMoved closes a connection whose client has reconnected to another broker, unless the client
-// answers a probe. The backlog would otherwise stay here until the inactivity monitor acts. A client
-// that is closed by mistake reconnects.
+// closeIfMoved closes a connection whose client has reconnected to another broker, unless the
+// client answers a probe. The backlog would otherwise stay here until the inactivity monitor acts.
+// A client that is closed by mistake reconnects.
 func (s *subscriber) closeIfMoved(then func()) (waits bool) {
 	c := s.conn
 	return c.Probe(probeTime, func(isAlive bool) {
