@@ -218,6 +218,9 @@ func (c *connection) openSession(p *connectPacket) {
 		return
 	}
 	c.state = state
+	if state.MayLackHistory {
+		c.out.repeatsBefore = c.client.Loop().Wall()
+	}
 	keepAlive := cmp.Or(p.keepAlive, c.keepAlive)
 	ack := &reply{kind: connAck, details: &details{}}
 	if present && c.peer.version > v31 {

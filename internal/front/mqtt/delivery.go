@@ -56,6 +56,9 @@ type outbound struct {
 	open      int                  // packet ids that count against the client's Receive Maximum
 	sent      map[uint16]*inFlight // the open packet ids that the client may have seen
 	resumable map[flightKey]*sessions.Flight
+	// repeatsBefore is when the client connected, in ms since the epoch, if it may have had earlier
+	// messages on a broker that is out of reach. Otherwise it is 0.
+	repeatsBefore int64
 
 	count *message.MessageAck // see countDelivered
 }
@@ -141,7 +144,8 @@ func (c *connection) admit(f *delivery) bool {
 	}
 	o.open++
 	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt(), isRetained: f.isRetained}
-	mayRepeat := f.Redelivery > 0 || (f.options.Durable != "" && !f.isRetained && c.state.MayRepeat(m))
+	isInGap := o.repeatsBefore != 0 && m.Timestamp <= o.repeatsBefore
+	mayRepeat := f.Redelivery > 0 || (isInGap && f.options.Durable != "" && !f.isRetained)
 	f.dup = resumed != nil || (mayRepeat && !f.options.Shared)
 	// Store the packet id before sending. After a crash the message must be resent with the same id,
 	// or the client would accept it twice.

@@ -76,6 +76,7 @@ type claim struct {
 	lost       bool                // a later connect is under way on another broker
 	incomplete bool                // a broker has objected, or has not answered
 	hasMoved   bool                // the client id has moved before
+	isAnyAway  bool                // a neighbour of another broker is away
 
 	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil
 	kept      []*sessionState // the session states that stand for kept messages

@@ -20,6 +20,8 @@ type Device struct {
 	*session
 	// PacketIDs has the exchanges of QoS 1 and 2 that are not finished.
 	PacketIDs PacketIDs
+	// MayLackHistory means that the client may have come from a broker that is out of reach.
+	MayLackHistory bool
 
 	devices *Devices
 	will    *pendingWill
@@ -29,9 +31,6 @@ type Device struct {
 	// twin is the broker of another device with this client id, or "" if none is known.
 	twin        message.BrokerID
 	lacksExpiry bool // of the latest Request
-	// repeatsBefore is when the client connected, in ms since the epoch, if it may have come from a
-	// broker that is out of reach. Otherwise it is 0.
-	repeatsBefore int64
 }
 
 // Expiry returns for how many seconds the session outlives its connection.
@@ -79,11 +78,6 @@ func (s *Device) Consumed(filter string, id *message.MessageID, topic message.De
 // Repeats reports whether the client has had a message that is about to be sent to it.
 func (s *Device) Repeats(filter string, id *message.MessageID, topic message.Destination) bool {
 	return s.history.repeats(filter, id, topic)
-}
-
-// MayRepeat reports whether the client may have had a message on a broker that is out of reach.
-func (s *Device) MayRepeat(m *message.Message) bool {
-	return s.repeatsBefore != 0 && m.Timestamp <= s.repeatsBefore
 }
 
 // Heard records that the client has sent a packet.
@@ -174,7 +168,7 @@ func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 		answered()
 		return
 	}
-	// An open exchange of QoS 2 can only be finished with Session Present, so that session moves whole.
+	// An open exchange of QoS 2 needs Session Present, so that session moves whole.
 	if stays && (isCleanStart || !s.PacketIDs.hasOpenQoS2()) {
 		s.sendPreview(c, to, rounds)
 		answered()
@@ -228,10 +222,8 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 		s.PacketIDs.reserve(st)
 	}
 	mustSubscribe := s.openPreviews(cl, before)
-	s.repeatsBefore = 0
-	if cl.TakesPreviews && s.roams() && (cl.incomplete || s.t.network.Directory().AnyAway()) {
-		s.repeatsBefore = s.t.rt.Wall()
-	}
+	isAnyAway := cl.incomplete || cl.isAnyAway || s.t.network.Directory().AnyAway()
+	s.MayLackHistory = cl.TakesPreviews && s.roams() && isAnyAway
 	inNetwork := s.t.network.Joined() || s.header.Merged != 0
 	if inNetwork && s.hasQoS2() {
 		s.PacketIDs.scatter()

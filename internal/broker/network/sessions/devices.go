@@ -247,6 +247,10 @@ func (t *Devices) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
 // Claimed implements roaming.Sessions.
 func (t *Devices) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	t.noteClaim(c, from)
+	isAsked := c.State == roaming.Connecting && c.TakesPreviews && from.MayJoinTwins
+	if isAsked && t.network.Directory().AnyAway() {
+		t.send(from, sessionMessage{ClientID: c.ClientID, Login: c.Login, AnyAway: true})
+	}
 	judge := func() {
 		if s := asDevice(t.claimedSession(c, from, answered)); s != nil {
 			s.judge(c, from, answered)

@@ -76,5 +76,5 @@ func TestTheSessionsOfSubscribersKeepTheirBytes(t *testing.T) {
 func TestPreviewsAndDividedSessionsKeepTheirBytes(t *testing.T) {
 	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "follows":2, "divided":true}`)
 	golden.JSON[sessionMessage](t, `{"clientId":"D",
-		"offer":{"stamp":2, "preview":true, "moved":true}}`)
+		"offer":{"stamp":2, "preview":true, "moved":true}, "away":true}`)
 }

@@ -36,6 +36,7 @@ type sessionMessage struct {
 	Kept     *sessionState `json:"kept,omitempty"`
 	Yield    *sessionState `json:"yield,omitempty"`
 	Apart    bool          `json:"apart,omitempty"` // the client id belongs to different devices
+	AnyAway  bool          `json:"away,omitempty"`  // answers a connect: a neighbour is away
 	Fragment *fragment     `json:"fragment,omitempty"`
 	// Holds is one listing for a neighbour's directory. List begins or ends the list of all sessions.
 	Holds *holds    `json:"holds,omitempty"`

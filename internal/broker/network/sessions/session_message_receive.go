@@ -56,6 +56,8 @@ func (t *table) onMessage(m *sessionMessage, from roaming.Route) (valid bool) {
 	case m.Yield != nil:
 		t.onYield(m, from)
 	case s == nil && cl == nil:
+	case m.AnyAway && cl != nil:
+		cl.isAnyAway = true
 	case m.Apart:
 		t.setApart(m.ClientID)
 		if s != nil {
