@@ -111,3 +111,12 @@ func TestFullQueuesThatWaitForEachOtherNameTheTTL(t *testing.T) {
 		r.expectFindings(`^critical .*TTL`)
 	})
 }
+
+// After its restart, a hub knows a spoke only by the logins that it refuses, while a durable
+// subscription of that spoke fills.
+func TestTheMessagesForASpokeThatCannotLogInWaitForThatLogin(t *testing.T) {
+	const seed = 447
+	synctest.Test(t, func(t *testing.T) {
+		newStandingRun(t, seed).run(standingFault{name: "changed password", stage: changedPassword})
+	})
+}

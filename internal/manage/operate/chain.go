@@ -128,9 +128,7 @@ func (c *chains) next(i int) int {
 	lacksPeer := f.Reason == string(message.BridgeDown) ||
 		(f.Unconsumed && f.Reason == string(message.NoConsumer) && f.Severity != manage.Notice)
 	if f.Part == DestinationPart && lacksPeer {
-		return first(f.Broker, func(g *Finding) bool {
-			return g.Part == "login" && g.Severity != manage.Notice && g.loginPeer() != ""
-		})
+		return first(f.Broker, (*Finding).isRefusedPeerLogin)
 	}
 	return -1
 }
@@ -154,6 +152,9 @@ func nextOfBridge(f *Finding, w Wait, first func(string, ...func(*Finding) bool)
 	i := first(w.Subject, func(g *Finding) bool { return g.isBlocked() && g.Subject == f.Subject })
 	if i < 0 {
 		i = first(w.Broker, isBridgeTo(w.Subject))
+	}
+	if i < 0 && f.Reason == string(message.BridgeDown) {
+		i = first(w.Broker, (*Finding).isRefusedPeerLogin)
 	}
 	switch {
 	case i >= 0:
@@ -184,6 +185,12 @@ func (f *Finding) waitsForHolder(g *Finding) bool {
 }
 
 func (f *Finding) isDenial() bool { return f.Reason == string(message.AccessDenied) }
+
+// isRefusedPeerLogin reports whether a finding says that its broker keeps refusing the login of a
+// peer's bridge. After a restart, a broker has no other finding about a peer that dials it.
+func (f *Finding) isRefusedPeerLogin() bool {
+	return f.Part == "login" && f.Severity != manage.Notice && f.loginPeer() != ""
+}
 
 // isOutage reports whether a finding says that its broker can store nothing, whatever the space.
 func (f *Finding) isOutage() bool {
