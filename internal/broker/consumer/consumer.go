@@ -50,6 +50,7 @@ type Consumer struct {
 	rollsBack       bool  // the consumer has rolled back a transaction at least once
 
 	cursors   []cursor
+	waking    wakeRound
 	durable   *dest.Durable
 	browser   *browser
 	pull      *pull
@@ -248,6 +249,7 @@ func (c *Consumer) attach(d *dest.Destination) {
 		Exclusive: d.ExclusiveTrait(c.info, c.stamp)})
 	c.cursors = append(c.cursors, cursor{d, own})
 	d.CursorAttached(own)
+	c.cursorsChanged(d)
 }
 
 // Detach implements dest.Subscriber. If the consumer names the destination, it is attached again
@@ -258,6 +260,7 @@ func (c *Consumer) Detach(d *dest.Destination) {
 	if i := c.cursorIndex(d); i >= 0 {
 		d.DetachCursor(c.cursors[i].Cursor)
 		c.cursors = slices.Delete(c.cursors, i, i+1)
+		c.cursorsChanged(d)
 	}
 	lists.Delete(&c.topics, d)
 	if p != nil && p.awaitsQueue == d {
@@ -498,7 +501,7 @@ func (c *Consumer) resume() {
 		if len(c.cursors) > 0 {
 			c.slow.active = false
 		}
-		c.wakeQueues()
+		c.wakeQueuesInTurn()
 	}
 	c.drainBacklog()
 }

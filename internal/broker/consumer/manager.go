@@ -87,6 +87,7 @@ type Manager struct {
 // queueState is this package's state for one queue.
 type queueState struct {
 	pulls         []*pull       // the pulls that wait for the end of a dispatch pass
+	wakers        []*Consumer   // those whose wakeRound waits for it
 	nextSlowCheck time.Duration // the earliest time for the next search for slow consumers
 	slowCheckDue  bool          // a timer is set for nextSlowCheck
 	habit         habit
@@ -152,6 +153,11 @@ func (m *Manager) dispatchEnded(d *dest.Destination) {
 		q.pulls = nil
 		for _, p := range pulls {
 			p.answerEmpty()
+		}
+		wakers := q.wakers
+		q.wakers = nil
+		for _, c := range wakers {
+			c.continueWaking(d)
 		}
 	}
 	m.findSlow(d)

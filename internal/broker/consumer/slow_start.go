@@ -177,12 +177,6 @@ func (c *Consumer) countFinished(n int) {
 	}
 }
 
-func (c *Consumer) wakeQueues() {
-	for _, x := range c.cursors {
-		x.Ready()
-	}
-}
-
 // teach records in a queue's habit how the closing consumer has behaved.
 func (c *Consumer) teach(d *dest.Destination) {
 	h, t, now := &c.m.queues.Get(d).habit, &c.slowStart, c.m.rt.Mono()

@@ -119,6 +119,9 @@ func (c *Cursor) Ready() {
 	c.queue.wake()
 }
 
+// IsReady reports whether the subscription is not blocked, so that Ready would change nothing.
+func (c *Cursor) IsReady() bool { return c.ready }
+
 // HasRoom reports whether the subscription could take an entry now.
 func (c *Cursor) HasRoom(now time.Duration) bool {
 	return c.ready && c.queue.gate(c, now).Outcome == message.Deliver
