@@ -66,7 +66,8 @@ type Broker struct {
 	controls   *rungroup.Group // the control socket, which outlives everything
 	hub        *session.Hub
 	fence      session.Fence // used if the store has a lease
-	listeners  []listener
+	listeners  []listener    // see allListeners
+	late       lateListeners
 	relay      *clientRelay
 	unopened   []string // why each other transport connector is not open
 	keys       *keystores.Set

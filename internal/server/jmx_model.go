@@ -74,35 +74,45 @@ func (m controlSubject) SetTransportConnector(ctx context.Context, name string, 
 	if err := manage.MayChange(ctx); err != nil {
 		return err
 	}
-	for _, l := range m.listeners {
+	report := func(how string) {
+		e := event.Event{Kind: event.AdminAction, By: manage.Operator(ctx),
+			Text: "transport connector " + name + " was " + how}
+		m.loop.Post(func() { m.events.Broker(e) })
+	}
+	for _, l := range m.allListeners() {
 		if l.config.Name != name || l.IsSuspended() != isOpen {
 			continue
 		}
-		e := event.Event{Kind: event.AdminAction, By: manage.Operator(ctx),
-			Text: "transport connector " + name + " was stopped"}
 		if !isOpen {
 			l.Suspend()
+			report("stopped")
 		} else if err := l.Resume(); err != nil {
 			return message.Errorf(message.Unavailable, "connector %s: %w", name, err)
 		} else {
-			e.Text = "transport connector " + name + " was started"
+			report("started")
 		}
-		m.loop.Post(func() { m.events.Broker(e) })
 	}
-	return nil
+	if !isOpen {
+		return nil
+	}
+	isOpened, err := m.openLate(name)
+	if isOpened {
+		report("started")
+	}
+	return err
 }
 
 // IsTransportConnectorOpen implements operate.MBeans.
 func (m controlSubject) IsTransportConnectorOpen(name string) bool {
-	return slices.ContainsFunc(m.listeners,
+	return slices.ContainsFunc(m.allListeners(),
 		func(l listener) bool { return l.config.Name == name && !l.IsSuspended() })
 }
 
 // connectorErrors says of each transport connector that accepts no clients why that is so.
 func (b *Broker) connectorErrors() []string {
 	lines := slices.Clip(b.unopened)
-	for _, l := range b.listeners {
-		if l.IsSuspended() {
+	for _, l := range b.allListeners() {
+		if l.IsSuspended() && l.config.AutoStart {
 			lines = append(lines, "connector "+l.config.Name+" was stopped over JMX; call start on its"+
 				" MBean, or restart the broker")
 		}

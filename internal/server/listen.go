@@ -46,10 +46,15 @@ func dialAddress(u *config.URI, port string) string {
 	return u.DialScheme() + strings.TrimPrefix(addressOf(u, port), u.Scheme)
 }
 
+// frontOptions returns the options that all ports have in common.
+func (b *Broker) frontOptions() front.Options {
+	return front.Options{Broker: b.core, Hub: b.hub, Group: b.group, Version: Version,
+		Peers: link.NewPeers(b.bridgeManager), Log: b.log}
+}
+
 // listen opens the ports, and returns the listener for connections from within the process.
 func (b *Broker) listen() (inProcess *front.Listener, err error) {
-	o := front.Options{Broker: b.core, Hub: b.hub, Group: b.group, Version: Version,
-		Peers: link.NewPeers(b.bridgeManager), Log: b.log}
+	o := b.frontOptions()
 	all := configcheck.Opened(b.config)
 	accepting := b.relay.takeOver()
 	for _, essential := range []bool{true, false} { // the essential ones get their ports first
@@ -119,7 +124,7 @@ func (b *Broker) configuredURL() string {
 // the order of the configuration.
 func (b *Broker) Connectors() []manage.Connector {
 	var out []manage.Connector
-	for _, l := range b.listeners {
+	for _, l := range b.allListeners() {
 		out = append(out, manage.Connector{Name: l.config.Name, Address: l.address()})
 	}
 	return out

@@ -50,7 +50,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 		"Operations", "Overview", "Presence", "Settings",
 		"Export", "Search", "Status", "Trace", "Watch",
 		"BrokerID", "Describe", "DestinationKeys", "DestinationSettings", "Identity", "Roster",
-		"Endpoints", "IsTransportConnectorOpen", "TempUsage",
+		"Endpoints", "IsTransportConnectorOpen", "TempUsage", "UnstartedTransportConnectors", "Count",
 		"Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)
 	ctx := reflect.ValueOf(manage.ReadOnly(t.Context()))

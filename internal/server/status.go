@@ -224,7 +224,7 @@ func (mg *management) storeOutage() string {
 // serverReasons returns the counters of reason codes that arise outside the core.
 func (mg *management) serverReasons(f session.FrameStats) map[message.Reason]int64 {
 	refused := int64(0)
-	for _, l := range mg.b.listeners {
+	for _, l := range mg.b.allListeners() {
 		refused += l.Refused()
 	}
 	return map[message.Reason]int64{message.FrameMemory: f.Waited, message.FrameSlow: f.Slow,

@@ -149,7 +149,7 @@ func (b *Broker) shutdown(cause error) error {
 	}
 	b.relay.close()
 	b.readiness.Close()
-	for _, l := range b.listeners {
+	for _, l := range b.allListeners() {
 		l.Close()
 	}
 	if b.inProcess != nil {

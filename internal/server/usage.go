@@ -43,7 +43,7 @@ func (mg *management) readings(u *inspect.Usage) []operate.Reading {
 	rows := slices.Clone(u.Limits)
 	refusals := map[string]transport.Refusals{} // by connector; "" has those for lack of files
 	var all transport.Use
-	for _, l := range mg.b.listeners {
+	for _, l := range mg.b.allListeners() {
 		use := l.Use()
 		if use.Maximum > 0 && use.Maximum < math.MaxInt32 {
 			rows = append(rows, connectionRow(inspect.Limit{Kind: inspect.ConnectionsLimit,

@@ -122,7 +122,7 @@ func (w *withdrawal) OnChange(from, to diskwatch.State, peer string) {
 }
 
 func (w *withdrawal) refuseConnections(on bool) {
-	for _, l := range w.b.listeners {
+	for _, l := range w.b.allListeners() {
 		l.RefuseAll(on)
 	}
 }
@@ -140,7 +140,7 @@ func (w *withdrawal) CloseLinks() {
 			w.stopped = append(w.stopped, c)
 		}
 	}
-	for _, l := range w.b.listeners {
+	for _, l := range w.b.allListeners() {
 		l.CloseConnections()
 	}
 }

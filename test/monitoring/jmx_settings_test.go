@@ -230,3 +230,27 @@ func TestASubscriptionThatAnOperatorHasCreatedKeepsMessagesAfterARestart(t *test
 		t.Errorf("the subscriber receives %q", text)
 	}
 }
+
+func TestATransportConnectorWithoutAutoStartIsStartedThroughItsMBean(t *testing.T) {
+	t.Parallel()
+	address := fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t))
+	s := startWith(t, strings.Replace(configuration("a", inMemory, ""), "</transportConnectors>",
+		`<transportConnector name="late" uri="`+address+`" autoStart="false"/></transportConnectors>`,
+		1), server.HTTPOptions{})
+	const connector = brokerBean + ",connector=clientConnectors,connectorName=late"
+	late := *s
+	late.openWire = address
+	for round := range 2 {
+		s.expect(read(connector, "Started"), "false")
+		s.expect(read(brokerBean+",service=Health", "CurrentStatus"), `"Good"`)
+		var dialer net.Dialer
+		if c, err := dialer.DialContext(t.Context(), "tcp", address[len("tcp://"):]); err == nil {
+			t.Errorf("the port is open: %v", c.Close())
+		}
+		s.value(invoke(connector, "start"))
+		s.expect(read(connector, "Started"), "true")
+		late.connect(fmt.Sprint("c", round)).send(client.Topic("T"), 1)
+		s.await(read(connector, "ConnectionCount"), "1")
+		s.value(invoke(connector, "stop"))
+	}
+}

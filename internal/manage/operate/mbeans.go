@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/manage"
 )
 
 // MBeans are the requests that only ActiveMQ's MBeans need. A scrape makes its queries once for
@@ -21,6 +22,8 @@ type MBeans interface {
 	SetTransportConnector(ctx context.Context, name string, isOpen bool) error
 	// IsTransportConnectorOpen reports whether a transport connector accepts connections.
 	IsTransportConnectorOpen(name string) bool
+	// UnstartedTransportConnectors returns those with autoStart="false" that have never been opened.
+	UnstartedTransportConnectors() []manage.Connector
 }
 
 // EndpointQuery selects the result of MBeans.Endpoints.

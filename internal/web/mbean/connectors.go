@@ -22,7 +22,7 @@ func (v *View) connectorName(name string) ObjectName {
 }
 
 func connectorBeans(v *View, _ ObjectName) (beans []Bean) {
-	for _, c := range v.status().Connectors {
+	for _, c := range slices.Concat(v.status().Connectors, v.ops.UnstartedTransportConnectors()) {
 		beans = append(beans, Bean{v.connectorName(c.Name), connectorClass, connector{v, c}})
 	}
 	return beans
