@@ -334,6 +334,14 @@ func (b *Broker) ChangeVirtual(rules policy.Virtual) {
 // Status returns a snapshot of the broker.
 func (b *Broker) Status() inspect.Status { return b.inspector.Status() }
 
+// StatusInSlices is Status without a long event; see inspect.Inspector.StatusInSlices.
+func (b *Broker) StatusInSlices(done func(inspect.Status)) { b.inspector.StatusInSlices(done) }
+
+// StatusAbout is Status for one destination and one durable subscription, which need not exist.
+func (b *Broker) StatusAbout(name message.Destination, clientID, durable string) inspect.Status {
+	return b.inspector.StatusAbout(name, clientID, durable)
+}
+
 // Summary returns the status without its long lists, and the sums over them.
 func (b *Broker) Summary() (inspect.Status, inspect.Sums) { return b.inspector.Summary() }
 

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/target"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 )
 
 // transactionsCommand is hopwire transactions.
@@ -38,7 +39,10 @@ func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error
 	if err != nil {
 		return err
 	}
-	all, err := target.StatusOfAll(ctx, target.Running(brokers))
+	all, err := target.AskAll(ctx, target.Running(brokers),
+		func(ctx context.Context, a *target.Broker) (*manage.Status, error) {
+			return a.PartialStatus(ctx, operate.StatusQuery{})
+		})
 	sortBrokers(all)
 	if c.JSON {
 		var lists manage.List[command.Listing[manage.Transaction]]

@@ -41,18 +41,29 @@ func (mg *management) surveyMap(ctx context.Context) (*operate.Map, error) {
 // Locate implements operate.Network.
 func (mg *management) Locate(ctx context.Context, destination,
 	id string) (*operate.Location, error) {
+	return mg.locate(ctx, destination, survey.Question{TraceQuery: operate.TraceQuery{MessageID: id}})
+}
+
+// Count implements operate.Network.
+func (mg *management) Count(ctx context.Context, destination string) (*operate.Location, error) {
+	return mg.locate(ctx, destination, survey.Question{OnlyCount: true})
+}
+
+func (mg *management) locate(ctx context.Context, destination string, q survey.Question,
+) (*operate.Location, error) {
 	name, err := parseSingleName(destination)
 	if err != nil {
 		return nil, err
 	}
-	result, err := mg.surveyor.Ask(ctx, survey.Question{Kind: survey.Locate,
-		Destination: name.String(), TraceQuery: operate.TraceQuery{MessageID: id}})
+	q.Kind = survey.Locate
+	q.Destination = name.String()
+	result, err := mg.surveyor.Ask(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	l := result.Location(name.String())
 	if len(l.Brokers)+len(l.Unanswered) == 0 {
-		return nil, mg.errAbsent(name, id)
+		return nil, mg.errAbsent(name, q.MessageID)
 	}
 	return l, nil
 }

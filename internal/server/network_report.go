@@ -192,6 +192,9 @@ func (mg *management) reportLocation(ctx context.Context,
 	if err != nil {
 		return survey.Report{}, err
 	}
+	if q.OnlyCount {
+		return readLoop(ctx, mg.b, func() survey.Report { return mg.reportCount(name) })
+	}
 	x, found, err := mg.explain(ctx, name, q.MessageID)
 	if err != nil {
 		return survey.Report{}, err
@@ -214,6 +217,19 @@ func (mg *management) reportLocation(ctx context.Context,
 		l.ConsumerCount, l.Others = max(l.ConsumerCount, len(l.Consumers)), mg.consumersOfOthers(name)
 		return survey.Report{Location: l, Peers: mg.missingPeers()}
 	})
+}
+
+// reportCount runs on the loop.
+func (mg *management) reportCount(name message.Destination) survey.Report {
+	e := inspect.Explanation{Status: inspect.DestinationStatus{Name: name}}
+	listed := mg.b.core.StatusAbout(name, "", "").Destinations
+	if len(listed) > 0 {
+		e.Status = listed[0]
+	}
+	l := &survey.Location{Absent: len(listed) == 0, Others: mg.consumersOfOthers(name),
+		Whereabouts: operate.Whereabouts{Size: e.Status.Size, Producers: e.Status.Producers,
+			ConsumerCount: e.Status.Consumers, Explanation: manage.FromExplanation(mg.b.config.Name, &e)}}
+	return survey.Report{Location: l, Peers: mg.missingPeers()}
 }
 
 // shorten cuts the lists of an explanation for a peer.

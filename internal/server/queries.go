@@ -77,6 +77,14 @@ func (mg *management) overview(ctx context.Context, also func(*inspect.Usage),
 		Machines: mg.b.machines(), NowMs: time.Now().UnixMilli()}, nil
 }
 
+// Counts implements operate.Queries.
+func (mg *management) Counts(ctx context.Context) (*operate.Counts, error) {
+	return askLoopBy(ctx, mg.b, mg.b.doOnLoop, func(done func(*operate.Counts, error)) {
+		_, sums := mg.b.core.Summary()
+		done(new(operate.FromSums(sums)), nil)
+	})
+}
+
 // Destinations implements operate.Queries.
 func (mg *management) Destinations(ctx context.Context, q operate.DestinationQuery,
 ) (*operate.DestinationPage, error) {

@@ -47,7 +47,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 	reads := []string{"Attention",
 		"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
 		"Explain", "History", "Jobs", "KnownPeers", "Locate", "Map",
-		"Operations", "Overview", "Presence", "Settings",
+		"Counts", "Operations", "Overview", "PartialStatus", "Presence", "Settings",
 		"Export", "Search", "Status", "Trace", "Watch",
 		"BrokerID", "Describe", "DestinationKeys", "DestinationSettings", "Identity", "Roster",
 		"Endpoints", "IsTransportConnectorOpen", "TempUsage", "UnstartedTransportConnectors", "Count",

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker/inspect"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/survey"
 	"hopwire/internal/server/spokes"
@@ -50,15 +50,20 @@ func (mg *management) surveyRoster(ctx context.Context) (*operate.Roster, error)
 func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 	var away []survey.Peer
 	var absent []spokes.Spoke
-	o, err := mg.overview(ctx, func(*inspect.Usage) {
+	var status manage.Status
+	presentation, err := readLoop(ctx, mg.b, func() operate.Presentation {
 		away = mg.awayPeers()
 		absent = mg.b.absentSpokes()
+		core, sums := mg.b.core.Summary()
+		status.Bridges = mg.bridges()
+		status.FromBroker(core, nil)
+		return operate.Presentation{Connections: core.Connections, Counts: operate.FromSums(sums)}
 	})
 	if err != nil {
 		return survey.Report{}, err
 	}
-	self := &survey.Self{Presentation: operate.Presentation{Console: mg.b.consoleURL(),
-		Connections: o.Status.Connections, Counts: o.Counts}}
+	self := &survey.Self{Presentation: presentation}
+	self.Console = mg.b.consoleURL()
 	for _, s := range absent {
 		if mg.isLink(s.Connector) {
 			self.Linked = append(self.Linked, s.Name)
@@ -66,7 +71,7 @@ func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
 	}
 	own := mg.b.config.Name
 	unreached := len(away)
-	for _, e := range operate.ViewOf(&o.Status).Ends {
+	for _, e := range operate.ViewOf(&status).Ends {
 		isLink := mg.isLink(e.Connector)
 		if isLink && e.Kind != operate.NeverReached {
 			self.Linked = append(self.Linked, e.Peer)

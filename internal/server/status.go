@@ -35,7 +35,10 @@ func (mg *management) Bridges() []manage.Bridge {
 }
 
 // bridges runs on the loop.
-func (mg *management) bridges() []manage.Bridge {
+func (mg *management) bridges() []manage.Bridge { return mg.listBridges(mg.b.core.Backlogs) }
+
+// listBridges is bridges with the given count of backlogs, which has to read every destination.
+func (mg *management) listBridges(count func([]peering.Exit) []peering.Backlog) []manage.Bridge {
 	var rows []manage.Bridge
 	var exits []peering.Exit
 	add := func(s bridge.Status, static []message.Destination) {
@@ -61,7 +64,7 @@ func (mg *management) bridges() []manage.Bridge {
 	for _, s := range mg.b.absentBridges() {
 		add(s, nil)
 	}
-	for i, x := range mg.b.core.Backlogs(exits) {
+	for i, x := range count(exits) {
 		rows[i].Backlog, rows[i].LagMs = x.Count, x.Lag.Milliseconds()
 	}
 	return slices.Concat(mg.b.discoveryRows(), rows[:outbound], unsupportedBridges(mg.b.config),
@@ -70,23 +73,23 @@ func (mg *management) bridges() []manage.Bridge {
 
 // Status returns a snapshot of the broker.
 func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
-	var core inspect.Status
 	var usage inspect.Usage
 	var f session.FrameStats
 	var bridges []manage.Bridge
 	var orphans []bridge.Orphan
 	var bridgeReasons map[int][]message.Reason
-	if !mg.b.loop.Call(ctx, func() {
-		core, f, bridges = mg.b.core.Status(), mg.b.hub.FrameStats(), mg.bridges()
-		usage = mg.b.core.Usage()
-		orphans = mg.b.bridgeManager.Orphans()
-		bridgeReasons = (&waitExplainer{Broker: mg.b}).reasonsOfLargest(len(core.Destinations),
-			func(i int) *inspect.DestinationStatus { return &core.Destinations[i] })
-	}) {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		return nil, mg.b.errStopped()
+	core, err := askLoop(ctx, mg.b, func(done func(inspect.Status, error)) {
+		mg.b.core.StatusInSlices(func(core inspect.Status) {
+			f, bridges = mg.b.hub.FrameStats(), mg.bridges()
+			usage = mg.b.core.Usage()
+			orphans = mg.b.bridgeManager.Orphans()
+			bridgeReasons = (&waitExplainer{Broker: mg.b}).reasonsOfLargest(len(core.Destinations),
+				func(i int) *inspect.DestinationStatus { return &core.Destinations[i] })
+			done(core, nil)
+		})
+	})
+	if err != nil {
+		return nil, err
 	}
 	s := mg.newStatus(core, &usage, f, bridges)
 	s.MarkOrphans(orphans)
@@ -98,8 +101,33 @@ func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
 	return s, nil
 }
 
+// PartialStatus implements operate.Queries.
+func (mg *management) PartialStatus(ctx context.Context, q operate.StatusQuery,
+) (*manage.Status, error) {
+	var f session.FrameStats
+	var bridges []manage.Bridge
+	core, err := askLoopBy(ctx, mg.b, mg.b.doOnLoop, func(done func(inspect.Status, error)) {
+		f = mg.b.hub.FrameStats()
+		if q.Bridges {
+			bridges = mg.listBridges(func([]peering.Exit) []peering.Backlog { return nil })
+		}
+		done(mg.b.core.StatusAbout(operate.ParseListed(q.Destination), q.ClientID, q.Subscription), nil)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return mg.statusWithoutLimits(core, f, bridges), nil
+}
+
 // newStatus joins the snapshots from the loop with the state outside it.
 func (mg *management) newStatus(core inspect.Status, usage *inspect.Usage, f session.FrameStats,
+	bridges []manage.Bridge) *manage.Status {
+	s := mg.statusWithoutLimits(core, f, bridges)
+	s.Limits = mg.limits.Judge(mg.readings(usage), time.Now())
+	return s
+}
+
+func (mg *management) statusWithoutLimits(core inspect.Status, f session.FrameStats,
 	bridges []manage.Bridge) *manage.Status {
 	s := &manage.Status{Version: Version, PID: pid, Compat: mg.b.compat,
 		DataFolder: absolute(mg.b.DataFolder()), Position: mg.b.options.Position,
@@ -111,7 +139,6 @@ func (mg *management) newStatus(core inspect.Status, usage *inspect.Usage, f ses
 	s.SlowWriteMs = mg.b.timedStore.slowWrite().Milliseconds()
 	s.DiskFault = mg.b.diskFault()
 	s.Deployment = mg.b.deployment.Current()
-	s.Limits = mg.limits.Judge(mg.readings(usage), time.Now())
 	mg.b.keys.Describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	return s

@@ -165,7 +165,7 @@ func (in *Inspector) Summary() (Status, Sums) {
 		sums.Scheduled += in.Journal.JobCount(name)
 	}
 	for _, c := range in.Conns.All() {
-		sums.Producers += len(in.Ingress.Producers(c))
+		sums.Producers += in.Ingress.ProducerCount(c)
 		for _, k := range in.Consumers.Of(c) {
 			if info := k.Info(); isListed(info) && (!c.IsBridge || !info.Destination.IsAdvisory()) {
 				sums.Consumers++

@@ -27,7 +27,7 @@ const (
 	recentPublish = 10 * time.Minute
 
 	// A broker with more than manyDestinations uses a nameIndex for indexLifetime.
-	manyDestinations = 2000
+	manyDestinations = 100
 	indexLifetime    = 2 * time.Second
 
 	punctuation = ".-_/: "

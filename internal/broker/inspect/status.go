@@ -25,6 +25,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
 )
 
 // Inspector reads the parts of one broker.
@@ -143,15 +144,60 @@ func (in *Inspector) brokerStatus() Status {
 
 // Status returns a snapshot that shares no memory with the broker.
 func (in *Inspector) Status() Status {
-	s := in.brokerStatus()
-	s.Destinations = make([]DestinationStatus, 0, len(in.Dests.All()))
-	sample := in.newSample()
-	for d := range in.Dests.Named() {
-		if d.Temp.AwaitsSubscriber && len(in.Ingress.WaitingReplies(d.Name)) > 0 {
-			continue // listed below
-		}
-		s.Destinations = append(s.Destinations, sample.statusOf(d))
+	w := in.newStatusWalk()
+	for w.readSlice() {
 	}
+	return w.end()
+}
+
+// StatusInSlices is Status for a broker that serves clients. It reads each destination as it is in
+// its slice, and may call done before it returns.
+func (in *Inspector) StatusInSlices(done func(Status)) {
+	w := in.newStatusWalk()
+	var step func()
+	step = func() {
+		if w.readSlice() {
+			in.Runtime.Soon(step)
+		} else {
+			done(w.end())
+		}
+	}
+	step()
+}
+
+// statusWalk collects the destinations of a Status.
+type statusWalk struct {
+	*sample
+	next store.DestID
+	read []DestinationStatus
+}
+
+func (in *Inspector) newStatusWalk() *statusWalk {
+	return &statusWalk{sample: in.newSample(), read: make([]DestinationStatus, 0, len(in.Dests.All()))}
+}
+
+// readSlice reports whether there is another slice.
+func (w *statusWalk) readSlice() (more bool) {
+	w.now = w.Runtime.Mono()
+	work := 0
+	for _, d := range w.Dests.From(w.next) {
+		if work >= walkSlice {
+			return true
+		}
+		w.next = d.ID + 1
+		work += 1 + len(d.Consumers) + len(d.Bindings)
+		isAwaited := d.Temp.AwaitsSubscriber && len(w.Ingress.WaitingReplies(d.Name)) > 0 // see end
+		if d.Durable == nil && !isAwaited {
+			w.read = append(w.read, w.statusOf(d))
+		}
+	}
+	return false
+}
+
+func (w *statusWalk) end() Status {
+	in := w.Inspector
+	s := in.brokerStatus()
+	s.Destinations = w.read
 	s.Destinations = in.appendOnlyScheduled(s.Destinations)
 	for _, name := range in.Ingress.AwaitedTemps() {
 		s.Destinations = append(s.Destinations, DestinationStatus{Name: name,
@@ -161,20 +207,39 @@ func (in *Inspector) Status() Status {
 	return s
 }
 
+// StatusAbout returns a Status that lists at most one destination, without its reasons for waiting,
+// and one durable subscription. Its cost does not depend on how many others there are.
+func (in *Inspector) StatusAbout(name message.Destination, clientID, subscription string) Status {
+	s := in.brokerStatus()
+	if d := in.Dests.Find(name); d != nil {
+		s.Destinations = []DestinationStatus{in.destinationStatus(d)}
+	} else if in.Journal.JobsOf(name) != nil {
+		s.Destinations = []DestinationStatus{in.withJobs(DestinationStatus{Name: name})}
+	}
+	if sub := in.Dests.FindDurable(clientID, subscription); sub != nil {
+		s.Subscriptions = []SubscriptionStatus{in.newJudge().subscriptionStatus(sub)}
+	}
+	return s
+}
+
 // Subscriptions returns the durable subscriptions, oldest first.
 func (in *Inspector) Subscriptions() (out []SubscriptionStatus) {
 	j := in.newJudge()
 	for _, sub := range in.Dests.Durables() {
-		d := sub.Dest
-		out = append(out, SubscriptionStatus{ClientID: sub.Key.ClientID,
-			Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
-			NoLocal: d.Record.NoLocal, Since: in.Runtime.Mono() - sub.Since, Size: d.Queue.Len(),
-			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(sub.Reasons()),
-			Consumer: sub.User(), Peer: sub.Metadata.PeerName, Load: in.loadOf(d),
-			Members: sub.Members(), RemoteMembers: sub.RemoteMembers(), Elsewhere: sub.Elsewhere,
-			Attention: j.verdictOn(d).severity})
+		out = append(out, j.subscriptionStatus(sub))
 	}
 	return out
+}
+
+func (j *judge) subscriptionStatus(sub *dest.Durable) SubscriptionStatus {
+	d := sub.Dest
+	return SubscriptionStatus{ClientID: sub.Key.ClientID,
+		Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
+		NoLocal: d.Record.NoLocal, Since: j.Runtime.Mono() - sub.Since, Size: d.Queue.Len(),
+		InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(sub.Reasons()),
+		Consumer: sub.User(), Peer: sub.Metadata.PeerName, Load: j.loadOf(d),
+		Members: sub.Members(), RemoteMembers: sub.RemoteMembers(), Elsewhere: sub.Elsewhere,
+		Attention: j.verdictOn(d).severity}
 }
 
 // sample finds the reasons for waiting in one list of destinations.

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 )
 
 // oneDurable names a durable subscription.
@@ -27,14 +28,16 @@ func (c *oneDurable) find(ctx context.Context) ([]*target.Broker, string, error)
 		return nil, "", command.UsageError(
 			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID")
 	}
-	return c.BrokersWith(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
+	describe := func(st *manage.Status) string {
 		for i := range st.Subscriptions {
 			if x := &st.Subscriptions[i]; x.Name == c.Name && x.ClientID == c.ClientID {
 				return fmt.Sprintf("%s, %s", x.Destination, plural.Of(x.Size, "message"))
 			}
 		}
 		return ""
-	})
+	}
+	return c.BrokersWith(ctx, target.Sought{What: c.what(), Names: subscriptionsOf, Describe: describe,
+		Part: &operate.StatusQuery{ClientID: c.ClientID, Subscription: c.Name}})
 }
 
 // AdoptDurable is hopwire adopt-durable.
@@ -71,7 +74,7 @@ func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) e
 	topic, _ := message.ParseDestination(c.ClientID, message.Topic)
 	what := "offline subscriptions " + c.Name + " of " + topic.String()
 	clientIDs := map[string][]string{} // by the broker's id
-	brokers, text, err := c.BrokersWith(ctx, what, subscriptionsOf, func(st *manage.Status) string {
+	describe := func(st *manage.Status) string {
 		var messages int64
 		for i := range st.Subscriptions {
 			x := &st.Subscriptions[i]
@@ -84,7 +87,9 @@ func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) e
 		// One of them may belong to another application, whose subscriber will come back.
 		return command.TextIf(len(clientIDs[st.ID]) > 0,
 			plural.Of(messages, "message")+" of the clients "+strings.Join(clientIDs[st.ID], ", "))
-	})
+	}
+	brokers, text, err := c.BrokersWith(ctx,
+		target.Sought{What: what, Names: subscriptionsOf, Describe: describe})
 	if err != nil {
 		return err
 	}
@@ -92,7 +97,7 @@ func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) e
 		return err
 	}
 	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
-		st, err := a.Status(ctx)
+		st, err := a.PartialStatus(ctx, operate.StatusQuery{})
 		if err != nil {
 			return "", err
 		}

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 )
 
 // This file lets the commands that connect as a client take --broker NAME, like all others.
@@ -83,7 +84,7 @@ func urlOfBroker(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	status, err := a.Status(ctx)
+	status, err := a.PartialStatus(ctx, operate.StatusQuery{})
 	if err != nil {
 		return "", err
 	}

@@ -118,7 +118,7 @@ func NoteMessages(ctx context.Context, errOut io.Writer, asked []*Broker, queues
 func messagesElsewhere(ctx context.Context, asked []*Broker, queues []string) string {
 	e := askAround(ctx, asked, func(ctx context.Context, a *Broker, e *elsewhere) {
 		for _, queue := range queues[:min(len(queues), maxLocated)] {
-			l, err := a.Locate(ctx, queue, "")
+			l, err := a.Count(ctx, queue)
 			if err != nil {
 				continue
 			}
@@ -166,7 +166,7 @@ func NotePause(ctx context.Context, errOut io.Writer, asked []*Broker, queue str
 		if paused { // a broker would deliver even if it does not have the queue yet
 			e.addRoster(ctx, a, func(*operate.RosterEntry) int64 { return 1 })
 		}
-		l, err := a.Locate(ctx, queue, "")
+		l, err := a.Count(ctx, queue)
 		if err != nil {
 			return
 		}

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 )
 
 // ChangeOwners makes a change on each selected broker that has the object, and prints done for
@@ -42,17 +43,25 @@ func (f Flags) ChangeOwners(ctx context.Context, out io.Writer, done, object str
 	return err
 }
 
-// BrokersWith returns the brokers for which describe returns a description, and joins those
-// descriptions. Several matches are an error unless the brokers were named. all lists the names to
-// suggest if there is no match.
-func (f Flags) BrokersWith(ctx context.Context, what string, all func(*manage.Status) []string,
-	describe func(*manage.Status) string,
-) (have []*Broker, text string, err error) {
+// Sought is what a command looks for in the status of each selected broker.
+type Sought struct {
+	What string // its name, for errors
+	// Part is enough of the status to find it. If it is nil, the whole status is needed.
+	Part *operate.StatusQuery
+	// Describe returns "" if the broker does not have it.
+	Describe func(*manage.Status) string
+	// Names lists the names to suggest if no broker has it.
+	Names func(*manage.Status) []string
+}
+
+// BrokersWith returns the brokers that have something, and joins their descriptions of it. Several
+// matches are an error unless the brokers were named.
+func (f Flags) BrokersWith(ctx context.Context, x Sought) (have []*Broker, text string, err error) {
 	brokers, err := f.FindAll(ctx)
 	if err != nil {
 		return nil, "", err
 	}
-	return f.selectAmong(ctx, Running(brokers), what, all, describe)
+	return f.selectAmong(ctx, Running(brokers), x)
 }
 
 // BrokersWithDestination is BrokersWith for a queue or topic. If no selected broker has it, the
@@ -64,8 +73,9 @@ func (f Flags) BrokersWithDestination(ctx context.Context, name string,
 		return nil, err
 	}
 	brokers = Running(brokers)
-	have, _, err = f.selectAmong(ctx, brokers, name, DestinationsOf,
-		func(st *manage.Status) string { return describeDestination(st, name) })
+	have, _, err = f.selectAmong(ctx, brokers, Sought{What: name, Names: DestinationsOf,
+		Part:     &operate.StatusQuery{Destination: name},
+		Describe: func(st *manage.Status) string { return describeDestination(st, name) }})
 	switch _, isAmbiguous := errors.AsType[command.UsageError](err); {
 	case isAmbiguous:
 		err = fmt.Errorf("%w, or give --all-brokers", err)
@@ -77,14 +87,17 @@ func (f Flags) BrokersWithDestination(ctx context.Context, name string,
 	return have, err
 }
 
-func (f Flags) selectAmong(ctx context.Context, brokers []*Broker, what string,
-	all func(*manage.Status) []string, describe func(*manage.Status) string,
+func (f Flags) selectAmong(ctx context.Context, brokers []*Broker, sought Sought,
 ) (have []*Broker, text string, err error) {
 	type found struct {
 		broker *Broker
 		*manage.Status
 	}
 	list, err := AskAll(ctx, brokers, func(ctx context.Context, a *Broker) (found, error) {
+		if sought.Part != nil {
+			st, err := a.PartialStatus(ctx, *sought.Part)
+			return found{a, st}, err
+		}
 		st, err := a.Status(ctx)
 		return found{a, st}, err
 	})
@@ -93,13 +106,16 @@ func (f Flags) selectAmong(ctx context.Context, brokers []*Broker, what string,
 	}
 	var texts, near []string
 	for _, x := range list {
-		near = append(near, all(x.Status)...)
-		if had := describe(x.Status); had != "" {
+		near = append(near, sought.Names(x.Status)...)
+		if had := sought.Describe(x.Status); had != "" {
 			have = append(have, x.broker)
 			texts = append(texts, fmt.Sprintf("%s (%s)", x.broker.Among(brokers), had))
 		}
 	}
-	switch {
+	switch what := sought.What; {
+	case len(have) == 0 && sought.Part != nil:
+		sought.Part = nil // only the whole status has the similar names
+		return f.selectAmong(ctx, brokers, sought)
 	case len(have) == 0:
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
 			what, Names(brokers), command.DidYouMean(what, near), OtherUsersHint(control.Others(ctx)))

@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 )
 
 // Client sends requests to one broker's control socket or HTTP port.
@@ -107,6 +108,15 @@ const tooBusy = "the process is alive, but the broker is stuck or very slow; see
 // Status returns the broker's status.
 func (c *Client) Status(ctx context.Context) (*manage.Status, error) {
 	return get[manage.Status](ctx, c, queryTimeout, "/status", tooBusy)
+}
+
+// PartialStatus implements operate.Queries, except that it ignores Bridges. The answer may have more
+// than was asked for: a broker that waits to start, or one of 0.9.0, sends its whole status.
+func (c *Client) PartialStatus(ctx context.Context, query operate.StatusQuery,
+) (*manage.Status, error) {
+	q := url.Values{"partial": {"true"}, "destination": {query.Destination},
+		"client": {query.ClientID}, "name": {query.Subscription}}
+	return get[manage.Status](ctx, c, queryTimeout, "/status?"+q.Encode(), tooBusy)
 }
 
 // Explain reports why the messages of a queue are waiting. A non-empty id selects one message.

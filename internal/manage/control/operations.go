@@ -47,6 +47,9 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 			operate.AttentionQuery{Local: q.Get("local") == "true", Fresh: true})
 	},
 	"GET /locate": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		if q.Get("count") == "true" {
+			return ops.Count(withPeerTimeout(ctx, q), q.Get("destination"))
+		}
 		return ops.Locate(withPeerTimeout(ctx, q), q.Get("destination"), q.Get("message"))
 	},
 	"GET /trace": func(ctx context.Context, ops operations, q url.Values) (any, error) {

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"sync"
@@ -204,11 +205,21 @@ func commands(subject operate.Subject) *http.ServeMux {
 		reply(w, subject.Presence(), nil)
 	})
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) {
-		status, err := subject.Status(r.Context())
+		status, err := askStatus(r.Context(), subject, r.URL.Query())
 		reply(w, status, err)
 	})
 	handleOperations(mux, subject)
 	return mux
+}
+
+// askStatus answers with the whole status unless a partial one is asked for and the broker runs.
+func askStatus(ctx context.Context, subject operate.Subject, q url.Values) (*manage.Status, error) {
+	ops, err := subject.Operations()
+	if err != nil || q.Get("partial") != "true" {
+		return subject.Status(ctx)
+	}
+	return ops.PartialStatus(ctx, operate.StatusQuery{Destination: q.Get("destination"),
+		ClientID: q.Get("client"), Subscription: q.Get("name")})
 }
 
 // outcomeCommit is the value of the "outcome" parameter that commits. Any other value rolls back.

@@ -23,6 +23,8 @@ type Network interface {
 	// Locate says which brokers have messages or consumers of a destination, and why messages wait.
 	// A JMSMessageID in id selects one message.
 	Locate(ctx context.Context, destination, id string) (*Location, error)
+	// Count is Locate without the consumers and the reasons for waiting, and so reads no message.
+	Count(ctx context.Context, destination string) (*Location, error)
 	// Trace returns the steps that the brokers have recorded for a message.
 	Trace(ctx context.Context, q TraceQuery) (*Trace, error)
 	// KnownPeers lists the Hopwire brokers that have had a link with this one, by name.

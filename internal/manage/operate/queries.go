@@ -11,6 +11,11 @@ import (
 type Queries interface {
 	// Overview returns the state of the broker without its long lists.
 	Overview(ctx context.Context) (*Overview, error)
+	// PartialStatus returns the status without its limits, and with only the list items that q names.
+	// It is as cheap on a large broker as on a small one.
+	PartialStatus(ctx context.Context, q StatusQuery) (*manage.Status, error)
+	// Counts returns the Counts of Overview alone.
+	Counts(ctx context.Context) (*Counts, error)
 	// Destinations returns one page of the queues and topics.
 	Destinations(ctx context.Context, q DestinationQuery) (*DestinationPage, error)
 	// DestinationKeys returns this broker's part of a query to several brokers; see MergeKeys.
@@ -32,6 +37,13 @@ type Queries interface {
 	// History returns samples and incidents of the last 24 hours. The error is of kind NotFound for a
 	// destination or bridge that does not exist and has left nothing in the history.
 	History(ctx context.Context, q HistoryQuery) (*History, error)
+}
+
+// StatusQuery names what a partial status lists. Each name may be "".
+type StatusQuery struct {
+	Destination            string // written KIND://NAME; its reasons for waiting are left out
+	ClientID, Subscription string // of a durable subscription
+	Bridges                bool   // list the bridges, without their backlogs
 }
 
 // Changes are the requests that change a broker. They are logged with manage.Operator, and fail

@@ -45,6 +45,8 @@ const (
 type Question struct {
 	Kind        Kind   `json:"kind"`
 	Destination string `json:"destination,omitempty"` // for Locate
+	// OnlyCount lets a report for Locate leave out the consumers and the reasons for waiting.
+	OnlyCount bool `json:"onlyCount,omitempty"`
 	// TraceQuery is for Trace. Its MessageID also restricts Locate to one message.
 	operate.TraceQuery
 	Hops int `json:"hops"` // the number of links that it has crossed

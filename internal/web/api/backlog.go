@@ -26,13 +26,13 @@ type Backlog struct {
 }
 
 func getBacklog(ctx context.Context, ops operations, q *backlogQuery) (*Backlog, error) {
-	name, _ := message.ParseDestination(q.Queue, message.Queue) // Locate refuses options
+	name, _ := message.ParseDestination(q.Queue, message.Queue) // Count refuses options
 	if name.Kind != message.Queue || name.IsPattern() {
 		// The answer would always be 0, and no worker would ever start.
 		return nil, message.Errorf(message.IllegalState, "%.200q is not the name of one queue", q.Queue)
 	}
 	b := &Backlog{Queue: name.String()}
-	l, err := ops.Locate(operate.WithPeerTimeout(ctx, backlogPeerTimeout), q.Queue, "")
+	l, err := ops.Count(operate.WithPeerTimeout(ctx, backlogPeerTimeout), q.Queue)
 	switch {
 	case err == nil:
 	case message.KindOf(err) == message.NotFound:

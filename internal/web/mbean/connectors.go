@@ -187,7 +187,7 @@ type link struct {
 
 // bridgeBeans returns the running bridges. Scripts detect an outage by the absence of the MBean.
 func bridgeBeans(v *View, _ ObjectName) (beans []Bean) {
-	list := v.status().Bridges
+	list := v.bridges()
 	for i := range list {
 		b, side := &list[i], "networkConnectors"
 		if b.Accepted {

@@ -29,6 +29,9 @@ type View struct {
 
 type cache struct {
 	overviewOnce     *operate.Overview
+	statusOnce       *manage.Status
+	bridgesOnce      *manage.Status
+	countsOnce       *operate.Counts
 	settingsOnce     *operate.Settings
 	tempUsageOnce    *operate.TempSpace
 	jobsOnce         *manage.List[operate.Job]
@@ -53,8 +56,20 @@ func ask[T any](v *View, slot **T, query func(context.Context) (*T, error)) *T {
 func (v *View) overview() *operate.Overview   { return ask(v, &v.overviewOnce, v.ops.Overview) }
 func (v *View) settings() *operate.Settings   { return ask(v, &v.settingsOnce, v.ops.Settings) }
 func (v *View) tempUsage() *operate.TempSpace { return ask(v, &v.tempUsageOnce, v.ops.TempUsage) }
-func (v *View) status() *manage.Status        { return &v.overview().Status }
-func (v *View) counts() *operate.Counts       { return &v.overview().Counts }
+func (v *View) counts() *operate.Counts       { return ask(v, &v.countsOnce, v.ops.Counts) }
+
+// status has no limits, bridges, destinations or durable subscriptions.
+func (v *View) status() *manage.Status {
+	return ask(v, &v.statusOnce, func(ctx context.Context) (*manage.Status, error) {
+		return v.ops.PartialStatus(ctx, operate.StatusQuery{})
+	})
+}
+
+func (v *View) bridges() []manage.Bridge {
+	return ask(v, &v.bridgesOnce, func(ctx context.Context) (*manage.Status, error) {
+		return v.ops.PartialStatus(ctx, operate.StatusQuery{Bridges: true})
+	}).Bridges
+}
 
 func (v *View) jobs() []operate.Job {
 	return *ask(v, &v.jobsOnce, func(ctx context.Context) (*manage.List[operate.Job], error) {
