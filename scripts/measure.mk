@@ -1,7 +1,7 @@
 # The measurements, which the Makefile includes. docs/contributing/measuring.md has their options.
 
 .PHONY: profile bench bench-manual bench-patterns bench-peers bench-stored bench-chart bench-micro \
-	bench-mesh scale deps-bench
+	bench-mesh bench-requests scale deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -41,6 +41,11 @@ bench: export HOPWIRE_BASE = $(abspath $(BASE))
 bench:
 	@$(call measure,$(firstword $(chosen)),$(wordlist 2,$(words $(chosen)),$(chosen)))
 	$(if $(filter backlog,$(TABLE)),BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile)
+
+# The CPU time and the pauses of each command, route and MBean. ROWS is a pattern of their names.
+bench-requests:
+	@mkdir -p out && go test ./test/costs -v -timeout 0 -run Measure -out '$(CURDIR)/$(table)' \
+		-rows '$(ROWS)' && cat $(table)
 
 # The figures of docs/reference/benchmarks.md. Row 92 has no peers, because ActiveMQ runs out of memory.
 # Rows 1 and 9 are last, because that step fails if a peer syncs less often than it confirms.
