@@ -407,6 +407,9 @@ func (b *Broker) ExplainFromMemory(name message.Destination, done func(*inspect.
 // Fail counts a failure outside the core, for the findings.
 func (b *Broker) Fail(f failure.Failure) { b.rt.Fail(f) }
 
+// ForgetFailure ends the findings about the failures that are like f, whose cause has been removed.
+func (b *Broker) ForgetFailure(f failure.Failure) { b.rt.Failures.Forget(f) }
+
 // Attention says which destinations need attention; see inspect.Inspector.Attention.
 func (b *Broker) Attention(limit int, done func(*inspect.Attention)) {
 	b.inspector.Attention(limit, done)

@@ -87,7 +87,7 @@ func (r *reloader) check(ctx context.Context) {
 	s, err := r.read()
 	if err != nil {
 		if r.lastError != err.Error() {
-			r.refuse("the broker runs on unchanged: " + err.Error())
+			r.refuseFor(invalidFile, "the broker runs on unchanged: "+err.Error())
 		}
 		r.lastError = err.Error()
 		return
@@ -111,6 +111,7 @@ func (r *reloader) apply(ctx context.Context, s *Setup) {
 	}
 	start := !r.opening
 	_, err := askLoop(ctx, b, func(done func(struct{}, error)) {
+		b.core.ForgetFailure(failure.Failure{Reason: message.NotReloaded, Source: invalidFile})
 		if slices.Contains(changed, "plugins") {
 			if err := b.reloadPermissions(now); err != nil {
 				r.refuse(err.Error())
@@ -173,8 +174,14 @@ func (r *reloader) read() (_ *Setup, err error) {
 }
 
 // refuse reports a change that the running broker does not apply.
-func (r *reloader) refuse(what string) {
-	r.b.loop.Post(func() { r.b.core.Fail(failure.Failure{Reason: message.NotReloaded, Text: what}) })
+func (r *reloader) refuse(what string) { r.refuseFor("", what) }
+
+// invalidFile is the Source of the failure that ends when the file loads again.
+const invalidFile = "invalid file"
+
+func (r *reloader) refuseFor(source, what string) {
+	f := failure.Failure{Reason: message.NotReloaded, Source: source, Text: what, IsOfSubject: true}
+	r.b.loop.Post(func() { r.b.core.Fail(f) })
 	r.logRefusal(what)
 }
 

@@ -135,6 +135,15 @@ func (t *Table) Add(now time.Duration, f Failure) {
 	}
 }
 
+// Forget removes the series to which a failure would be added.
+func (t *Table) Forget(f Failure) {
+	r, k := t.of(f.Reason), keyOf(&f)
+	if e := r.byKey[k]; e != nil {
+		r.recent.Remove(e)
+		delete(r.byKey, k)
+	}
+}
+
 // series finds or creates a series, for which it may forget the one that has been quiet longest.
 func (r *ofReason) series(k key) *Series {
 	if e := r.byKey[k]; e != nil {
