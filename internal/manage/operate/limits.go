@@ -169,7 +169,9 @@ func (r *Reading) judge(row *manage.Limit, t trend, was limitVerdict, now time.T
 			roughly(sinceRefusalMs) + " ago"
 	}
 	row.Advice = &manage.Advice{Text: text, Fix: r.fix()}
-	row.Commands = manage.NewCommandLines(r.Commands)
+	if r.canRelease() {
+		row.Commands = manage.NewCommandLines(r.Commands)
+	}
 	// A store also needs space for its log and its indexes.
 	if !r.LargestDest.IsZero() && !r.isFilledByOthers() && r.Backlog >= r.ownBytes()/4 {
 		row.FilledBy = r.LargestDest.String()
@@ -230,12 +232,22 @@ func raising(kind *inspect.LimitKind) string {
 	return kind.Raise
 }
 
+// canRelease reports whether it would help to consume or delete something. On a disk that other
+// files fill, that takes messages of at least a hundredth of its size.
+func (r *Reading) canRelease() bool {
+	isTooLittle := r.isFilledByOthers() && r.Backlog < r.Limit.Limit/100
+	return r.Release != "" && !isTooLittle
+}
+
 func (r *Reading) fix() string {
-	raise := raising(r.Kind)
-	if r.Release == "" || (r.isFilledByOthers() && r.Largest.Name == "") {
+	switch raise := raising(r.Kind); {
+	case !r.canRelease():
 		return raise
+	case r.isFilledByOthers():
+		return raise + ", or " + r.Release
+	default:
+		return joinClauses(r.Release, ", or ", raise)
 	}
-	return joinClauses(r.Release, ", or ", raise)
 }
 
 // limitFindings returns the findings of the rows that need attention. Those of single destinations

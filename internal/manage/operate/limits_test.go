@@ -80,6 +80,20 @@ func TestADiskIsJudgedByTheRoomThatIsLeft(t *testing.T) {
 	}
 }
 
+func TestConsumingIsAdvisedOnlyIfItFreesAPartOfTheDisk(t *testing.T) {
+	for own, want := range map[int64]string{3 << 10: "free disk space",
+		100 * mib: "free disk space, or retry them", 900 * mib: "retry them, or free disk space"} {
+		r := readingOf(inspect.StoreDiskLimit, 1000*mib, 1000*mib)
+		r.OtherBytes = 1000*mib - own
+		r.Backlog = own
+		r.Largest.Name = "queue://ActiveMQ.DLQ"
+		r.Release = "retry them"
+		if got := judgeOne(&LimitWatch{}, r, 0).Advice.Fix; got != want {
+			t.Errorf("with %d bytes of messages the fix is %q, want %q", own, got, want)
+		}
+	}
+}
+
 func TestMemoryThatFlowControlKeepsFullIsNoFinding(t *testing.T) {
 	r := readingOf(inspect.DestinationMemoryLimit, 100, 100)
 	r.Flowing = true
