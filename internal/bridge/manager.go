@@ -97,7 +97,7 @@ func (m *Manager) Channels() []*network.Channel { return m.sessions.Channels() }
 // Lost returns the histories of the bridges that have had a link and have none now.
 func (m *Manager) Lost() (out []History) {
 	for _, c := range m.connectors {
-		if c.session == nil && c.history.Links > 0 {
+		if c.session == nil && c.history.LastPeer != "" {
 			out = append(out, c.history)
 		}
 	}

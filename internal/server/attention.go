@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -152,11 +153,13 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	var orphans []bridge.Orphan
 	var peers []manage.KnownPeer
 	var newStores []operate.Finding
+	var said farewells
 	var oneWay []manage.ExplanationOfWay
 	found, err := askLoop(ctx, mg.b, func(done func(*inspect.Attention, error)) {
 		orphans = mg.b.bridgeManager.Orphans()
 		peers = mg.awayKnownPeers()
 		newStores = mg.newStoreFindings()
+		said = maps.Clone(mg.farewells)
 		mg.b.core.Attention(wanted.destinations, func(a *inspect.Attention) {
 			isReply := func(f inspect.Failing) bool { return f.Reason == message.TempGone }
 			if slices.ContainsFunc(a.Failing, isReply) {
@@ -184,12 +187,14 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 		Reloads: mg.b.followsFile() || mg.b.identities.ldap != nil}
 	ofFailures := view.Findings(found.Failing, ofState)
 	out.Add(ofState...)
+	out.Add(mg.stoppedMeshFindings(&o.Status)...)
 	out.Add(mg.absentPeerFindings(peers)...)
 	out.Add(newStores...)
 	out.Add(mg.b.lapseFindings()...)
 	out.Add(mg.surroundingFindings(ofState, ofFailures)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
 	out.Add(ofFailures...)
+	said.addTo(out.Findings)
 	out.Cut(operate.MaxFindings)
 	return &out, nil
 }

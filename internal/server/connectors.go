@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/server/spokes"
 	"hopwire/internal/setup/settings"
 )
 
@@ -35,6 +36,7 @@ type bridgeConnector struct {
 	*bridge.Connector
 	config    *networkConnector
 	options   options.Options
+	key       string            // of its last peer in the record of package spokes
 	addresses map[string]string // maps each URI to its form without options
 }
 
@@ -74,11 +76,13 @@ func (ct *connectorTable) makeBridge(n *networkConnector, l config.Link) (*bridg
 	for _, p := range l.Peers {
 		c.addresses[p.URI.Text()] = p.URI.String()
 	}
+	c.key = spokes.KeyOfAddresses(n.Name, c.options.URIs)
 	c.options.URIs = settings.DialOrder(l, c.options.URIs)
 	var err error
 	if c.Connector, err = ct.b.bridgeManager.Connector(c.options); err != nil {
 		return nil, fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err)
 	}
+	ct.b.recallPeer(c)
 	n.login.SupplyTokens(ct.b.group.Context(), c.Connector, ct.b.background)
 	if login := ct.b.localLogin(n); login != nil {
 		c.SetLocalLogin(login)
@@ -178,7 +182,10 @@ func (ct *connectorTable) StartConnector(ctx context.Context, name string) error
 
 // StopConnector stops the network connectors of that name.
 func (ct *connectorTable) StopConnector(ctx context.Context, name string) error {
-	return ct.changeConnectors(ctx, name, "stopped", ct.stopNetwork)
+	return ct.changeConnectors(ctx, name, "stopped", func(n *networkConnector, done func()) {
+		ct.b.tellConnectorStop(n)
+		ct.stopNetwork(n, done)
+	})
 }
 
 // RemoveConnector stops and removes the network connectors of that name.

@@ -20,4 +20,5 @@ type management struct {
 	limits    operate.LimitWatch
 	disks     disks
 	edits     fileChanges
+	farewells farewells
 }

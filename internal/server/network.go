@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"math"
+	"strings"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -12,6 +13,10 @@ import (
 
 // onSurvey implements network.SurveyReceiver.
 func (mg *management) onSurvey(from *network.Channel, text string) {
+	if strings.HasPrefix(text, farewellPrefix) {
+		mg.onFarewell(from, text)
+		return
+	}
 	mg.surveyor.Receive(from, text)
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/bridge/session"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/config"
@@ -45,6 +46,12 @@ func (b *Broker) onBridgeEvent(e bridge.Event) {
 	if logged, ok := withoutNeedlessAdvice(b.config, e); ok {
 		b.events.Bridge(logged)
 	}
+	if e.Kind == session.StateChanged && (e.State == bridge.Running || e.State == bridge.Degraded) {
+		delete(b.farewells, e.PeerName)
+		if e.URI != "" {
+			b.noteDialledPeers()
+		}
+	}
 	if h := e.Ended; h != nil {
 		b.spokeLeft(spokes.Spoke{Name: h.LastPeerName, ID: h.LastPeer, Hopwire: h.LastPeerHopwire,
 			Connector: e.Connector, ClientID: h.LocalClientID})
@@ -54,6 +61,9 @@ func (b *Broker) onBridgeEvent(e bridge.Event) {
 // onCoreEvent logs an event, and notices the end of a Hopwire peer's one-way bridge.
 func (b *Broker) onCoreEvent(e event.Event) {
 	b.observe(e)
+	if e.Kind == event.BridgeConnected {
+		delete(b.farewells, e.Peer)
+	}
 	if e.Kind == event.BridgeDisconnected && e.Surveyed != "" {
 		b.spokeLeft(spokes.Spoke{Name: e.Peer, ID: e.Surveyed, Hopwire: true})
 	}
@@ -62,6 +72,30 @@ func (b *Broker) onCoreEvent(e event.Event) {
 func (sp *spokeTable) spokeLeft(s spokes.Spoke) {
 	s.LeftMs = sp.b.loop.Wall()
 	sp.record.Add(s)
+	sp.saveSoon()
+}
+
+// noteDialledPeers records to whom the connectors' addresses have led.
+func (sp *spokeTable) noteDialledPeers() {
+	for _, c := range sp.b.connectors {
+		h := c.History()
+		peer := spokes.Dialled{ID: h.LastPeer, Name: h.LastPeerName, Hopwire: h.LastPeerHopwire,
+			Duplex: h.LastDuplex}
+		if h.Links > 0 && sp.record.SetDialled(c.key, peer) {
+			sp.saveSoon()
+		}
+	}
+}
+
+// recallPeer tells a new connector to whom its addresses led before the broker's start.
+func (sp *spokeTable) recallPeer(c *bridgeConnector) {
+	if p, isKnown := sp.record.Dialled(c.key); isKnown {
+		c.Recall(bridge.History{LastPeer: p.ID, LastPeerName: p.Name, LastPeerHopwire: p.Hopwire,
+			LastDuplex: p.Duplex})
+	}
+}
+
+func (sp *spokeTable) saveSoon() {
 	if sp.unsaved {
 		return
 	}
@@ -78,6 +112,11 @@ func (sp *spokeTable) saveSpokes() {
 		return
 	}
 	sp.unsaved = false
+	var keys []string
+	for _, c := range sp.b.connectors {
+		keys = append(keys, c.key)
+	}
+	sp.record.KeepDialled(keys)
 	data, err := sp.record.Encode(sp.b.loop.Wall(), sp.b.core.QueuesByLastBridge())
 	if err == nil {
 		sp.b.core.PutMeta(spokes.MetaName, data)

@@ -196,6 +196,22 @@ func (mg *management) absentPeerFindings(away []manage.KnownPeer) (all []operate
 	return all
 }
 
+// stoppedMeshFindings has a warning for each stopped connector of a mesh. Elsewhere a connector may
+// be meant to stay stopped, and is a finding only when messages wait for it.
+func (mg *management) stoppedMeshFindings(s *manage.Status) (all []operate.Finding) {
+	if s.DiskFault != nil && s.DiskFault.Withdrawn {
+		return nil // the broker has stopped its bridges itself, and will start them again
+	}
+	for i := range s.Bridges {
+		b := &s.Bridges[i]
+		isOfMesh := mg.b.core.Roaming() && b.PeerIsAway && !b.Accepted && !mg.isLink(b.Name)
+		if isOfMesh && operate.IsStoppedAndIdle(b) {
+			all = append(all, operate.StoppedBridge(mg.b.config.Name, b))
+		}
+	}
+	return all
+}
+
 // Leave makes the other brokers retire this one when it stops. It reports whether it has a link
 // over which to tell them.
 func (b *Broker) Leave(ctx context.Context) (isTold bool, err error) {

@@ -86,6 +86,7 @@ func (b *Broker) watch(ctx context.Context) {
 		err = fmt.Errorf("the store failed: %w", err)
 		why = err.Error()
 		b.log.Error("stopping", "why", why)
+		b.tellStoreFailure(err)
 	}
 	if err == nil && isPlanned && b.isReplicated() {
 		err = b.serveThroughGrace()

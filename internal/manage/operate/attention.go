@@ -64,6 +64,8 @@ type Finding struct {
 	// away at least, or 0 if that is unknown.
 	Absent string `json:"absent,omitempty"`
 	AwayMs int64  `json:"awayMs,omitempty"`
+	// Farewell is the reason that the absent broker has given, if any.
+	Farewell *Farewell `json:"farewell,omitempty"`
 	// Subscription is the name of the durable subscriptions that it is about. If they are abandoned,
 	// Covers counts the notices about single subscriptions for which this finding stands.
 	Subscription string `json:"subscription,omitempty"`
@@ -83,6 +85,8 @@ type Finding struct {
 	OmittedCount int64 `json:"omittedCount,omitempty"`
 	// Member is the address of the replicated group's member that has the fault.
 	Member string `json:"member,omitempty"`
+	// Stopped names the network connector whose stop is the cause.
+	Stopped string `json:"stopped,omitempty"`
 	// LoginRefused means that the peer refuses the login of the bridge.
 	LoginRefused bool `json:"loginRefused,omitempty"`
 	// DeniesConsumer means that a client may not consume from the destination.

@@ -128,12 +128,14 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	switch reason := message.Reason(f.Reason); {
 	case f.loginPeer() != "":
 		return loginKey(f, a.Findings), true
+	case f.Stopped != "":
+		return linkKey(f.Broker, f.Subject, a.Findings), true
 	case f.Absent != "" && !slices.Contains(a.Brokers, f.Absent):
 		return causeKey{absent: f.Absent}, true
 	case f.Absent != "" && f.Part == "bridge": // Both ends run, and each may report their link.
-		return linkKey(f.Broker, f.Absent), true
+		return linkKey(f.Broker, f.Absent, a.Findings), true
 	case isOfLink && (reason == message.BridgeDown || reason == message.RemoteSilent):
-		return linkKey(cmp.Or(f.WaitsFor.Broker, f.Broker), f.WaitsFor.Subject), true
+		return linkKey(cmp.Or(f.WaitsFor.Broker, f.Broker), f.WaitsFor.Subject, a.Findings), true
 	case f.Part == "bridge" && (reason == message.DemandUnseen || reason == message.RemoteDenied),
 		f.Part == "broker" && f.Subject != "":
 		return key, true // The fault is the peer's.
@@ -187,17 +189,29 @@ func loginKey(f *Finding, all []Finding) causeKey {
 	case -1:
 		return causeKey{login: peer}
 	default:
-		return linkKey(f.Broker, peer)
+		return linkKey(f.Broker, peer, all)
 	}
 }
 
-func linkKey(x, y string) causeKey { return causeKey{link: [2]string{min(x, y), max(x, y)}} }
+// linkKey blames the link between two brokers. The links of one stopped connector share a key.
+func linkKey(x, y string, all []Finding) causeKey {
+	for i := range all {
+		f := &all[i]
+		isOfLink := (f.Broker == x && f.Subject == y) || (f.Broker == y && f.Subject == x)
+		if isOfLink && f.Stopped != "" {
+			return causeKey{link: [2]string{f.Broker, f.Broker}, subject: f.Stopped}
+		}
+	}
+	return causeKey{link: [2]string{min(x, y), max(x, y)}}
+}
 
 func (g *causeGroup) merge() MergedFinding {
-	first := &g.ends[0]
+	// Only the broker that has stopped a connector knows why its links are down.
+	isStop := func(f Finding) bool { return f.Stopped != "" }
+	first := &g.ends[max(0, slices.IndexFunc(g.ends, isStop))]
 	m := MergedFinding{Finding: *first, Brokers: []string{first.Broker}}
 	m.Severity = g.listed[0].Severity
-	if len(g.ends)+len(g.heldUp) == 1 {
+	if len(g.ends)+len(g.heldUp) == 1 && (g.key.absent == "" || first.Farewell == nil) {
 		return m
 	}
 	m.Count = 0
@@ -213,6 +227,7 @@ func (g *causeGroup) merge() MergedFinding {
 	switch {
 	case g.key.absent != "":
 		m.blameAbsent(g)
+		m.heedFarewell(g.ends)
 		return m
 	case g.key.login != "":
 		m.Brokers = []string{g.key.login}
@@ -360,8 +375,8 @@ func (m *MergedFinding) blameAbsent(g *causeGroup) {
 	}
 	m.Finding = Finding{Severity: m.Severity, Broker: m.Absent, Part: "broker", Reason: m.Reason,
 		Count: m.Count, Text: text, Summary: summary, Absent: m.Absent, AwayMs: m.AwayMs,
-		Fix: "start " + m.Absent + ", or check its machine and the network to it; if it is gone for" +
-			" good, run hopwire retire " + advice.Argument(m.Absent)}
+		Fix: "start " + m.Absent + ", or check its machine and the network to it; " +
+			retireFix(m.Absent)}
 	m.Brokers = []string{m.Absent}
 }
 

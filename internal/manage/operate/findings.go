@@ -111,6 +111,14 @@ func standbyFinding(b *manage.Bridge, all []manage.Bridge) Finding {
 			b.Name + " does, so one of the two bridges is on standby"}
 }
 
+// StoppedBridge returns the finding for a stopped bridge to another member of a broker's mesh.
+func StoppedBridge(broker string, b *manage.Bridge) Finding {
+	return Finding{Severity: manage.Warning, Broker: broker, Part: "bridge",
+		Subject: cmp.Or(b.Peer, b.LastPeer), Reason: string(message.BridgeDown),
+		Text: "network connector " + b.Name + " is stopped, so " + broker + " lacks links of its mesh",
+		Fix:  "run " + startCommand(broker, b.Name), Stopped: b.Name}
+}
+
 // bridgeFinding has no Severity if the bridge is fine.
 func bridgeFinding(broker string, b *manage.Bridge) Finding {
 	peer := cmp.Or(b.Peer, b.LastPeer)
@@ -136,6 +144,9 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		}
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
+		if b.State == bridge.Stopped.String() && !b.Accepted {
+			f.Stopped = b.Name
+		}
 		// Only a Hopwire peer that is not retired is known to be away.
 		mayBeDead := b.PeerIsAway && !b.LoginRefused && b.State != bridge.Stopped.String()
 		if mayBeDead {

@@ -74,12 +74,17 @@ func kindOf(name string, hopwire bool) string {
 	return "activemq"
 }
 
+// IsStoppedAndIdle reports whether a bridge has been stopped on purpose, and no message waits for it.
+func IsStoppedAndIdle(b *manage.Bridge) bool {
+	return b.State == bridge.Stopped.String() && b.Backlog == 0 &&
+		!slices.ContainsFunc(b.Reasons, gaveUp)
+}
+
 func flowOf(b *manage.Bridge) Flow {
 	f := Flow{Backlog: b.Backlog, LagMs: b.LagMs}
 	refused := slices.IndexFunc(b.Demands, func(d manage.Demand) bool { return d.Reason != "" })
 	switch {
-	case b.State == bridge.Stopped.String() && b.Backlog == 0 &&
-		!slices.ContainsFunc(b.Reasons, gaveUp):
+	case IsStoppedAndIdle(b):
 	case b.State == bridge.Degraded.String():
 		f.Blocked, f.BlockedText = string(message.DemandUnseen), b.Unseen
 	case b.State != bridge.Running.String():

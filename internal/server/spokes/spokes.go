@@ -2,6 +2,9 @@
 // network connector, so without this record a spoke that has stopped, or is away when its hub
 // restarts, would be unknown while messages wait for it.
 //
+// It also remembers to whom this broker's own connectors have led, so that a peer that is down keeps
+// its name when this broker restarts.
+//
 // The record serves only status, the map and explain. Nothing is forwarded or kept because of it,
 // and a record that cannot be read counts as empty.
 package spokes
@@ -50,11 +53,15 @@ type Key struct{ Name, Connector string }
 func (s *Spoke) Key() Key { return Key{s.Name, s.Connector} }
 
 // Record holds the spokes. The zero value is empty.
-type Record struct{ byKey map[Key]Spoke }
+type Record struct {
+	byKey   map[Key]Spoke
+	dialled map[string]Dialled // by KeyOfAddresses
+}
 
 type stored struct {
-	Version int     `json:"version"`
-	Spokes  []Spoke `json:"spokes"`
+	Version int                `json:"version"`
+	Spokes  []Spoke            `json:"spokes"`
+	Dialled map[string]Dialled `json:"dialled,omitempty"`
 }
 
 // Decode reads a result of Encode.
@@ -64,6 +71,7 @@ func Decode(data []byte) (r Record) {
 		for _, s := range x.Spokes[:min(len(x.Spokes), maxSpokes)] {
 			r.Add(s)
 		}
+		r.dialled = x.Dialled
 	}
 	return r
 }
@@ -116,5 +124,5 @@ func (r *Record) Encode(nowMs int64, queues map[string][]string) ([]byte, error)
 			}
 		}
 	}
-	return json.Marshal(stored{version, all})
+	return json.Marshal(stored{version, all, r.dialled})
 }

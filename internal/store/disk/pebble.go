@@ -134,6 +134,21 @@ func (l logger) Errorf(format string, args ...any) {
 // Fatalf implements pebble.Logger. It fails the store and blocks the calling goroutine forever: if
 // it returned, pebble would continue and confirm writes that it has lost.
 func (l logger) Fatalf(format string, args ...any) {
-	l.s.fail(fmt.Errorf(format, args...))
+	fatal := &fatalError{text: fmt.Sprintf(format, args...)}
+	for _, arg := range args {
+		if err, isError := arg.(error); isError {
+			fatal.cause = err
+		}
+	}
+	l.s.fail(fatal)
 	select {}
 }
+
+// fatalError is pebble's last message, with the error in it, which pebble's format does not wrap.
+type fatalError struct {
+	text  string
+	cause error
+}
+
+func (e *fatalError) Error() string { return e.text }
+func (e *fatalError) Unwrap() error { return e.cause }
