@@ -170,6 +170,58 @@ step("a dialog says so if its action would change nothing, or lose a part", asyn
   await see(dialog, "No message was deleted");
 });
 
+step(
+  "a number that is too large is refused in words",
+  async (page) => {
+    const dialog = page.getByRole("dialog");
+    /** @type {(label: string, button: string) => Promise<void>} */
+    const refuses = async (label, button) => {
+      await dialog.getByLabel(label).fill("1000000000000000000000");
+      await press(dialog, button);
+      await dialog.locator("input:out-of-range:focus").waitFor();
+      await press(dialog, "Cancel");
+    };
+    await visit(page, "queue", { name: "queue://copies" });
+    await press(page, "Send");
+    await page.getByText("Headers and delay").click();
+    await refuses("Time to live", "Send");
+    await assert.rejects(
+      post(page, "messages/send", { destination: "copies", text: "", timeToLiveMs: 1e21 }),
+      /body.timeToLiveMs: the number is too large/,
+    );
+    await visit(page, "trace");
+    await page.getByRole("button", { name: /^(Start|Stop) tracing$/ }).waitFor();
+    await post(page, "tracing", { oneIn: 0 });
+    await press(page, "Start tracing");
+    await refuses("Record one message in", "Start tracing");
+  },
+  { failures: /422.*messages\/send/ },
+);
+
+step("a long id keeps its end, and on a phone the tick box covers no text", async (page) => {
+  await page.setViewportSize({ width: 390, height: 760 });
+  await visit(page, "queues");
+  await post(page, "messages/send", { destination: "wide", text: "word ".repeat(50) });
+  await visit(page, "queue", { name: "queue://wide" });
+  const link = page.locator("tbody small.one-line a");
+  await link.evaluate((a) => (a.style.maxWidth = "15ch")); // as if the host's name were long
+  const isEndShown = await link.evaluate((a) => {
+    const id = a.querySelector("bdi")?.firstChild;
+    if (!id?.textContent) return false;
+    const last = document.createRange();
+    last.setStart(id, id.textContent.length - 1);
+    last.setEnd(id, id.textContent.length);
+    const [character, box] = [last.getBoundingClientRect(), a.getBoundingClientRect()];
+    return character.left >= box.left && character.right <= box.right + 1;
+  });
+  assert.ok(isEndShown);
+  const preview = await page.locator("tbody .preview").boundingBox();
+  const tick = await page.locator("tbody").getByRole("checkbox").boundingBox();
+  assert.ok(preview && tick && preview.x + preview.width <= tick.x);
+  await visit(page, "queues");
+  await post(page, "destinations/delete", { name: "wide" });
+});
+
 step("a send that waits can be stopped, which does not promise too much", async (page) => {
   await page.route("**/messages/send", () => {}); // it never answers
   await visit(page, "queue", { name: "queue://copies" });

@@ -1,13 +1,14 @@
 // An action applies to exactly what was shown. These steps use a queue of their own, so they run on
-// one broker, on a slave of a replicated group, and on a mesh.
+// a slave of a replicated group, on a mesh, and on one with TLS and logins.
 
 import assert from "node:assert/strict";
-import { api, follow, post, press, rows, see, step, visit } from "./step.js";
+import { api, follow, post, press, rows, see, setting, step, visit } from "./step.js";
 
 /** @typedef {import("./step.js").Page} Page */
 
 const queue = "exact";
 const name = `queue://${queue}`;
+const login = setting.appPassword ? { user: "app", password: setting.appPassword } : {};
 
 /**
  * send sends the messages with the numbers from first on, as their text and their property n.
@@ -25,7 +26,7 @@ function send(page, first, count, { destination = queue, at = "" } = {}) {
       propertyTypes: { n: "int" },
     });
   });
-  return post(page, `${at}messages/send-file`, { destination, file: lines.join("\n") });
+  return post(page, `${at}messages/send-file`, { destination, file: lines.join("\n"), ...login });
 }
 
 /** @type {(page: Page, at?: string) => Promise<{ entry: string, body: { text: string } }[]>} */
@@ -149,7 +150,10 @@ export function exactSteps(where, address, other = "") {
       await nthRow(page, 1).getByRole("checkbox").check();
       await nthRow(page, 4).getByRole("checkbox").check();
       await press(page, "Delete");
-      await see(page.getByRole("dialog"), `Delete 2 messages of exact on mq1, ${other}?`);
+      await see(
+        page.getByRole("dialog"),
+        `Delete 2 messages of exact on ${setting.first ?? "mq1"}, ${other}?`,
+      );
       await confirm(page, "Delete", "Deleted 2 messages.");
       assert.deepEqual([await texts(page), await texts(page, at)], ["m2", "m3 m5"]);
 

@@ -44,3 +44,15 @@ step(
   },
   { user: viewer },
 );
+
+step("a page asks for its history once in each step, and not in a loop", async (page) => {
+  /** @type {number[]} */
+  const times = [];
+  page.on("request", (request) => {
+    if (request.url().includes("/history?")) times.push(Date.now());
+  });
+  await visit(page, "queue", { name: "queue://orders", tab: "history", range: "5" });
+  while (times.length < 3) await page.waitForRequest(/\/history\?/);
+  const [first = 0, , third = 0] = times;
+  assert.ok(third - first >= 1500, `three requests within ${third - first} ms`);
+});

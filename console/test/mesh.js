@@ -5,7 +5,19 @@ import { text } from "node:stream/consumers";
 import { after } from "node:test";
 import { laptop, phone } from "./browser.js";
 import { exactSteps } from "./exact.js";
-import { api, browser, follow, press, rows, see, setting, step, viewer, visit } from "./step.js";
+import {
+  api,
+  browser,
+  follow,
+  post,
+  press,
+  rows,
+  see,
+  setting,
+  step,
+  viewer,
+  visit,
+} from "./step.js";
 
 /** @typedef {import("./step.js").Page} Page */
 
@@ -144,6 +156,22 @@ step(
   },
   { user: viewer },
 );
+
+step("a machine shows the messages that it has now, and not its last peak", async (page) => {
+  const line = JSON.stringify({ headers: {}, properties: {}, text: "m" });
+  const messages = async () => (await api(page, "overview")).counts.messages;
+  await visit(page, "queues");
+  const before = await messages();
+  await post(page, "messages/send-file", {
+    destination: "peak",
+    file: Array(84).fill(line).join("\n"),
+  });
+  const sampled = async () => (await api(page, "history?rangeMs=300000")).samples.at(-1)?.messages;
+  while (!((await sampled()) >= before + 84)) await page.waitForTimeout(200);
+  await post(page, "destinations/delete", { name: "peak" });
+  await visit(page, "", { view: "machines", range: "1440" });
+  await see(row(page, "mq1").locator('[data-label="Messages"]'), new RegExp(`^${before}$`));
+});
 
 exactSteps("on a mesh", setting.console, "mq2");
 

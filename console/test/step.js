@@ -7,11 +7,13 @@ import { desktop, launch } from "./browser.js";
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {import("playwright-core").Locator} Locator */
 
-/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "follower" | "edge" | "absent" | "markup" | "view" | "lastPid", string>} */
+/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "follower" | "edge" | "absent" | "markup" | "view" | "lastPid" | "stopped" | "reloading" | "file" | "password" | "appPassword" | "first" | "other", string>} */
 export const setting = JSON.parse(process.env.CONSOLE_SETTING ?? "{}");
 export const browser = await launch();
 
-const operator = { username: "operator", password: "hunter22" };
+const operator = setting.password
+  ? { username: "admin", password: setting.password } // of hopwire init
+  : { username: "operator", password: "hunter22" };
 export const viewer = { username: "viewer", password: "letmelook" };
 
 /** A step waits this long for anything, because the machine may be heavily loaded. */
@@ -30,7 +32,11 @@ async function newPageOf(user) {
   const localStorage = setting.view ? [{ name: "hopwire.view", value: setting.view }] : [];
   const addresses = [setting.console, setting.proxied ?? setting.console];
   const origins = addresses.map((address) => ({ origin: new URL(address).origin, localStorage }));
-  return browser.newPage({ httpCredentials: user, storageState: { cookies: [], origins } });
+  return browser.newPage({
+    httpCredentials: user,
+    ignoreHTTPSErrors: true,
+    storageState: { cookies: [], origins },
+  });
 }
 
 /** @param {typeof operator} user */

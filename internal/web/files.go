@@ -102,7 +102,7 @@ func (s *Server) serveFiles(w http.ResponseWriter, r *http.Request) {
 					"address", addressOf(r.RemoteAddr).String())
 			})
 		}
-		refused.write(w)
+		refused.write(w, r)
 		return
 	}
 	ctx, stop := logins.watch(ctx, r, admitted)

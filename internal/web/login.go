@@ -47,12 +47,18 @@ type refusal struct {
 
 // write answers with the refusal. One that asks for a login names Basic, unless the caller has set
 // another challenge.
-func (x *refusal) write(w http.ResponseWriter) {
+func (x *refusal) write(w http.ResponseWriter, r *http.Request) {
 	if x.status == http.StatusUnauthorized && w.Header().Get("WWW-Authenticate") == "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="ActiveMQRealm", charset="UTF-8"`)
 	}
 	if x.cause != nil {
 		w.Header().Set("Retry-After", "2")
+	}
+	isPage := r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/api/") &&
+		strings.HasPrefix(r.Header.Get("Accept"), "text/html,application/xhtml+xml")
+	if isPage { // a person reads it in place of the console
+		http.Error(w, "The console cannot be opened: "+x.detail+".", x.status)
+		return
 	}
 	api.WriteProblem(w, x.status, x.detail)
 }
@@ -60,7 +66,7 @@ func (x *refusal) write(w http.ResponseWriter) {
 // refuse answers a request that is not admitted, and says how to log in if that is the reason.
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request, x *refusal) {
 	if x.status != http.StatusUnauthorized {
-		x.write(w)
+		x.write(w, r)
 		return
 	}
 	sso := s.logins.signOn
@@ -73,7 +79,7 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, x *refusal) {
 		sso != nil && isBrowser(r) && !r.URL.Query().Has("password") {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="ActiveMQRealm"`)
 	}
-	x.write(w)
+	x.write(w, r)
 }
 
 func forbidden(format string, args ...any) *refusal {

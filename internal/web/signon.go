@@ -131,7 +131,7 @@ func (s *signOn) wants(r *http.Request) bool {
 func (s *Server) serveSignOn(w http.ResponseWriter, r *http.Request) {
 	trust := s.trustOf(r)
 	if refused := s.checkSource(r, trust); refused != nil {
-		refused.write(w)
+		refused.write(w, r)
 		return
 	}
 	s.logins.signOn.serve(w, r, trust)
@@ -152,7 +152,7 @@ func (s *signOn) serve(w http.ResponseWriter, r *http.Request, trust trust) {
 		http.Error(w, "You have signed out. The console is at "+s.base(r), http.StatusOK)
 	case "POST logout":
 		if trust != trusted {
-			forbidden("only the console can sign out").write(w)
+			forbidden("only the console can sign out").write(w, r)
 			return
 		}
 		s.logOut(w, r)

@@ -10,6 +10,9 @@ import { onBrokers } from "../view";
 
 const types = ["string", "boolean", "byte", "short", "int", "long", "float", "double"];
 
+/** centuryMs is the longest time to live that the broker accepts. */
+const centuryMs = 100 * 365 * 24 * 60 * 60 * 1000;
+
 function PropertyFields() {
   const [rows, setRows] = useState<number[]>([]);
   return (
@@ -39,7 +42,7 @@ function PropertyFields() {
 }
 
 const login = (
-  <details>
+  <details class="login">
     <summary>Login, if the broker requires one of its clients</summary>
     <div class="fields">
       <Field label="User" name="user" />
@@ -66,8 +69,8 @@ const form = (
         <Field label="Reply to" name="replyTo" />
         <Field label="Group" name="groupId" />
         <NumberField label="Priority" name="priority" min={0} max={9} placeholder="4" />
-        <NumberField label="Time to live (ms)" name="timeToLiveMs" min={0} />
-        <NumberField label="Delay (ms)" name="delay" min={0} />
+        <NumberField label="Time to live (ms)" name="timeToLiveMs" min={0} max={centuryMs} />
+        <NumberField label="Delay (ms)" name="delay" min={0} max={centuryMs} />
         <label class="checkbox">
           <input type="checkbox" name="persistent" defaultChecked /> Persistent
         </label>

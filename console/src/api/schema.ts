@@ -1103,6 +1103,11 @@ export interface ExplanationRow {
   working?: boolean;
 }
 
+export interface Farewell {
+  cause: string;
+  connector?: string;
+}
+
 export interface Field {
   name: string;
   value: string;
@@ -1118,6 +1123,7 @@ export interface Finding {
   count: number;
   covers?: number;
   deniesConsumer?: boolean;
+  farewell?: Farewell;
   fix: string;
   limit?: string;
   loginRefused?: boolean;
@@ -1127,6 +1133,7 @@ export interface Finding {
   part: string;
   reason?: string;
   severity: string;
+  stopped?: string;
   subject?: string;
   subscription?: string;
   summary?: string;
@@ -1399,6 +1406,7 @@ export interface MergedFinding {
   covers?: number;
   deniesConsumer?: boolean;
   details?: string;
+  farewell?: Farewell;
   fix: string;
   limit?: string;
   loginRefused?: boolean;
@@ -1408,6 +1416,7 @@ export interface MergedFinding {
   part: string;
   reason?: string;
   severity: string;
+  stopped?: string;
   subject?: string;
   subscription?: string;
   summary?: string;

@@ -44,7 +44,9 @@ const clientLink = (row: Client) => (
 
 const clientNote = (row: Client) => (
   <small class="one-line">
-    <Name text={namesOf(row)[1]} />
+    <span>
+      <Name text={namesOf(row)[1]} />
+    </span>
   </small>
 );
 

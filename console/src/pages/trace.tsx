@@ -86,7 +86,14 @@ function askToTrace() {
     body: (
       <>
         <p>Every other broker has its own switch.</p>
-        <NumberField label="Record one message in" name="oneIn" min={1} defaultValue="1" required />
+        <NumberField
+          label="Record one message in"
+          name="oneIn"
+          min={1}
+          max={1_000_000_000}
+          defaultValue="1"
+          required
+        />
       </>
     ),
     confirm: "Start tracing",

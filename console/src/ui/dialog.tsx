@@ -87,6 +87,14 @@ function PartlyDoneDialog({ of }: { of: PartlyDone }) {
 
 const dismiss = () => (question.value = undefined);
 
+/** unfoldLogin shows the fields for a client's login, if the dialog has them. */
+function unfoldLogin(dialog: HTMLDialogElement | null) {
+  const fields = dialog?.querySelector<HTMLDetailsElement>("details.login");
+  if (!fields) return;
+  fields.open = true;
+  fields.querySelector("input")?.focus();
+}
+
 function Dialog({ title, body, confirm, danger, stopped, run }: Question) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [running, setRunning] = useState<AbortController>();
@@ -114,7 +122,9 @@ function Dialog({ title, body, confirm, danger, stopped, run }: Question) {
       } else if (stop.signal.aborted) {
         toast("warn", stopped ?? "Stopped. What was already done is not undone.");
       } else {
-        setError(sentence(asApiError(cause).message));
+        const { message, status } = asApiError(cause);
+        setError(sentence(message));
+        if (status === 403) unfoldLogin(dialog.current);
       }
     }
     setRunning(undefined);

@@ -19,10 +19,18 @@ import { ReasonCode } from "./reasons";
 const argument = String.raw` (?:(?:-b|--broker) [^\s,;]+|--?[a-z][^\s,;]*|[A-Z]{2,}\b|'[^']*'|"[^"]*"|[^\s,;]*[\w>*][:/.=]+[\w>*][^\s,;]*)`;
 /** These commands always have a name as their next word, which may look like prose. */
 const withName = String.raw`(?:retire|connector (?:start|stop|remove))(?: (?:-b|--broker) [^\s,;]+| --all-brokers)* [^\s,;'"-][^\s,;]*`;
-const command = new RegExp(`(hopwire (?:${withName}|[a-z-]+)(?:${argument})*)`);
+const guessed = `hopwire (?:${withName}|[a-z-]+)(?:${argument})*`;
 
-/** Prose shows one of the broker's texts, with its commands set off. */
-function Prose({ text }: { text: string }) {
+const escaped = (text: string) => text.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
+
+/**
+ * Prose shows one of the broker's texts, with its commands set off. commands has those that the
+ * broker has listed, whose ends are known even if an argument looks like a word of the sentence.
+ */
+function Prose({ text, commands = [] }: { text: string; commands?: string[] }) {
+  const longestFirst = commands.filter(Boolean).toSorted((x, y) => y.length - x.length);
+  const listed = longestFirst.map((line) => `${escaped(line)}(?:${argument})*`);
+  const command = new RegExp(`(${[...listed, guessed].join("|")})`);
   return (
     <>
       {text.split(command).map((part, i) => (
@@ -169,7 +177,7 @@ function Line({ of: finding, onMap }: ListProps & { of: Listed }) {
       <div class="cause">
         {fix && (
           <p class="fix">
-            <b>To fix:</b> <Prose text={fix} />
+            <b>To fix:</b> <Prose text={fix} commands={finding.commands} />
           </p>
         )}
         {open && (

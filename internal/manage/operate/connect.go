@@ -20,9 +20,13 @@ func Connect(ctx context.Context, broker Changes, options ...client.Option) (*cl
 	conn, err := client.Dial(ctx, "tcp://localhost:61616?jms.alwaysSyncSend=true",
 		append(options, client.WithDialer(dial))...)
 	refusal, isRefused := errors.AsType[*client.BrokerError](err)
-	if isRefused && (strings.HasSuffix(refusal.Class, ".ResourceAllocationException") ||
-		strings.HasSuffix(refusal.Class, ".JMSException")) {
+	switch {
+	case !isRefused:
+	case strings.HasSuffix(refusal.Class, ".ResourceAllocationException"),
+		strings.HasSuffix(refusal.Class, ".JMSException"):
 		return nil, message.Errorf(message.Unavailable, "%w", refusal)
+	default:
+		return nil, refusal // the rest of the error names the address, which is not the broker's
 	}
 	return conn, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -49,6 +50,9 @@ func WriteProblem(w http.ResponseWriter, status int, detail string) {
 // maxDetails limits the mistakes that are reported for one request.
 const maxDetails = 5
 
+// tooLarge matches the error of Go's decoder for a number that the schema has let through.
+var tooLarge = regexp.MustCompile(`^json: cannot unmarshal number .* field \w*\.(\S+) of type`)
+
 // mergeDetails puts the mistakes of an invalid request into its problem's detail. It drops the
 // values, which would repeat the whole request with any password in it.
 func mergeDetails(_ huma.Context, _ string, v any) (any, error) {
@@ -60,6 +64,10 @@ func mergeDetails(_ huma.Context, _ string, v any) (any, error) {
 	var lines []string
 	for _, e := range p.Errors {
 		e.Value = nil
+		if match := tooLarge.FindStringSubmatch(e.Message); match != nil {
+			e.Location = "body." + match[1]
+			e.Message = "the number is too large"
+		}
 		lines = append(lines, fmt.Sprintf("%.100s: %.300s", e.Location, e.Message))
 	}
 	p.Detail = strings.Join(lines, "; ")
