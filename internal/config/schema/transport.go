@@ -37,7 +37,7 @@ var transportElements = []*Element{
 				"how many consumers a connection may have. Advisory consumers count, but are never refused"),
 			attr("warnOnRemoteClose", Bool, "false", NoEffect, ""),
 			attr("displayStackTrace", Bool, "false", NoEffect, ""),
-			attr("autoStart", Bool, "true", Supported, "if false, the port is not opened").since(600),
+			attr("autoStart", Bool, "true", Supported, "if false, only its MBean opens it").since(600),
 			attr("brokerName", Text, "", NoEffect, ""),
 			attr("connectUri", Text, "", NoEffect, ""),
 			attr("brokerInfo", Object, "", NoEffect, ""),
