@@ -410,8 +410,8 @@ func (c *Connector) Status() Status {
 // History returns what the connector remembers of its links.
 func (c *Connector) History() History { return c.history }
 
-// Recall gives a connector that has had no link the last peer of an earlier process. It changes only
-// what the connector reports.
+// Recall gives a connector that has had no link the last peer of an earlier process. It changes
+// only what the connector reports.
 func (c *Connector) Recall(h History) { c.history = h }
 
 // Explain returns the reason why messages of d cannot cross this connector, or "" if they can.

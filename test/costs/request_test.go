@@ -157,7 +157,8 @@ func (s *site) do(line, body string) []byte {
 	r := must.Get(http.NewRequestWithContext(s.t.Context(), method, s.http+path,
 		strings.NewReader(body)))(s.t)
 	r.Header.Set("Content-Type", "application/json")
-	response := must.Get(s.httpClient.Do(r))(s.t)
+	response, err := s.httpClient.Do(r)
+	must.OK(s.t, err)
 	defer response.Body.Close()
 	if response.Header.Get("Content-Type") == "text/event-stream" {
 		for lines := bufio.NewReader(response.Body); ; {

@@ -65,7 +65,8 @@ var routes = []row{
 	{growth: flat, text: `/transactions/decide {"id":"$xid","commit":true}`},
 	{growth: flat, text: `/tracing {"oneIn":0}`},
 	{growth: flat, text: `/connectors/start {"name":"out"}`},
-	{growth: linear, text: `/connectors/stop {"name":"out"}`, undo: `/connectors/start {"name":"out"}`},
+	{growth: linear, text: `/connectors/stop {"name":"out"}`,
+		undo: `/connectors/start {"name":"out"}`},
 }
 
 var excusedRoutes = map[string]string{"/members/change": needsGroup,

@@ -74,7 +74,7 @@ func kindOf(name string, hopwire bool) string {
 	return "activemq"
 }
 
-// IsStoppedAndIdle reports whether a bridge has been stopped on purpose, and no message waits for it.
+// IsStoppedAndIdle reports whether a bridge was stopped on purpose, and no message waits for it.
 func IsStoppedAndIdle(b *manage.Bridge) bool {
 	return b.State == bridge.Stopped.String() && b.Backlog == 0 &&
 		!slices.ContainsFunc(b.Reasons, gaveUp)

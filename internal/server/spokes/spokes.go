@@ -2,8 +2,8 @@
 // network connector, so without this record a spoke that has stopped, or is away when its hub
 // restarts, would be unknown while messages wait for it.
 //
-// It also remembers to whom this broker's own connectors have led, so that a peer that is down keeps
-// its name when this broker restarts.
+// It also remembers to whom this broker's own connectors have led, so that a peer that is down
+// keeps its name when this broker restarts.
 //
 // The record serves only status, the map and explain. Nothing is forwarded or kept because of it,
 // and a record that cannot be read counts as empty.
