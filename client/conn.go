@@ -499,7 +499,9 @@ func (c *Conn) dispatch(l *link, cmd openwire.DataStructure) error {
 		c.reportLocked(brokerError(x.Exception))
 	case *openwire.KeepAliveInfo:
 		if x.ResponseRequired {
-			return l.add(&openwire.KeepAliveInfo{})
+			answer := &openwire.KeepAliveInfo{}
+			answer.CommandID = x.CommandID // tells the answer from a periodic keep-alive
+			return l.add(answer)
 		}
 	case *openwire.ConsumerControl:
 		c.controlLocked(x)

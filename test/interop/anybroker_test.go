@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/proxy"
 	"hopwire/test/kit/wait"
 )
@@ -191,5 +193,29 @@ func playTwinShops(t *testing.T, n *plainNetwork) {
 		}
 		n.expectAll(o.name)
 		n.disconnectAll()
+	}
+}
+
+func TestAJavaClientThatAnswersAProbeGivesItsTwinNoCopy(t *testing.T) {
+	t.Parallel()
+	n := startPlainNetwork(t, `duplex="true"`, nil, "ba")
+	a, b := n.brokers[0], n.brokers[1]
+	d := jms.Start(t, jms.V5)
+	sender := d.Connect(a.URL())
+	east := must.Get(d.Dial(jms.ConnectOptions{URL: a.URL(), ClientID: "till"}))(t)
+	unacknowledged := durableOf(east.Session(jms.Client), "prices")
+	sender.Send("topic://prices", 3, "old")
+	unacknowledged.Wait(3, wait.Timeout)
+
+	west := durableOf(must.Get(d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "till"}))(t).
+		Session(jms.Auto), "prices")
+	// The probe has reached the older client before this message, and is answered at once.
+	sender.Send("topic://prices", 1, "new")
+	unacknowledged.Wait(4, wait.Timeout)
+	must.OK(t, east.Close())
+	west.Wait(1, wait.Timeout)
+	west.Silent(time.Second)
+	if got := west.Received(); len(got) != 1 || got[0].Redelivered {
+		t.Errorf("the twin has received %+v, want only the new message, without the flag", got)
 	}
 }

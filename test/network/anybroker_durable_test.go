@@ -1,6 +1,13 @@
 package network
 
-import "slices"
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/sim/script"
+)
 
 // This file has the durable subscribers of anyBrokerRun that share one topic.
 
@@ -80,4 +87,30 @@ func (r *anyBrokerRun) sendNews(at string) {
 		}
 	}
 	r.send(at, "topic://news", clients...)
+}
+
+func TestAnUntrustedPeerHearsOnlyOfSubscribersToTopicsThatItMayRead(t *testing.T) {
+	s := script.New(script.Options{})
+	var heard string
+	s.World().Tap(func(from, _ string, cmd any) {
+		if c, ok := cmd.(*message.ControlCommand); ok && from == "a" {
+			heard += c.Command
+		}
+	})
+	_, err := s.Play(`broker a rights=(` + bridgePermissions + `)
+broker b
+sub a topic://secret as vault durable=s
+link b=a userName=net
+run 2s
+sub a topic://secret as safe durable=s
+sub a topic://news as paper durable=s
+run 2s`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for client, mayHear := range map[string]bool{"vault": false, "safe": false, "paper": true} {
+		if strings.Contains(heard, client) != mayHear {
+			t.Errorf("has the peer heard of %s? Want %t, in %s", client, mayHear, heard)
+		}
+	}
 }

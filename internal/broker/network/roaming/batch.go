@@ -82,6 +82,9 @@ func (c *Claim) nameBytes() int {
 	if c.Connection != nil {
 		bytes += len(c.Connection.ID)
 	}
+	if c.Namesake != nil {
+		bytes += len(c.Namesake.Topic) + len(c.Namesake.User)
+	}
 	return bytes
 }
 

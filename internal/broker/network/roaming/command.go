@@ -146,7 +146,7 @@ func (n *neighbour) mayCross(x *command) bool {
 		return true
 	}
 	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer) &&
-		n.keepsExclusions(x)
+		n.keepsExclusions(x) && n.mayHearOfNamesake(x.Claim)
 }
 
 // linkTo returns the newest link to a peer, or nil. Answers use it, so that they stay in order.

@@ -12,6 +12,8 @@ const MaxFormerLogins = 8
 // Namesake is the part of a claim in the scope Failover by which durable subscriptions with one
 // client id and name recognize each other, although their logins differ.
 type Namesake struct {
+	// Topic decides which untrusted peers hear of the subscription.
+	Topic string `json:"topic"`
 	// Definition is a hash of the subscription's topic, selector and noLocal.
 	Definition string `json:"definition"`
 	// User is the name with which the subscriber has logged in. HasNoUser means that the name is
@@ -53,6 +55,12 @@ func (n *Namesake) Continues(login string, at ConnectTime) bool {
 // Valid reports whether a Namesake from a peer, which may be nil, is within its limits.
 func (n *Namesake) Valid() bool {
 	return n == nil || (n.Began.Valid() && n.Used.Valid() && len(n.Former) <= MaxFormerLogins)
+}
+
+// mayHearOfNamesake reports whether a claim, which may be nil, may cross the link. Any user can pose
+// as a peer, and must not learn who subscribes to the topics that it may not read.
+func (n *neighbour) mayHearOfNamesake(c *Claim) bool {
+	return c == nil || c.Namesake == nil || n.Trusted || n.mayHearOf([]string{c.Namesake.Topic})
 }
 
 // ConnectTimeAt returns the ConnectTime of a time on this broker's wall clock, in ms since 1970.

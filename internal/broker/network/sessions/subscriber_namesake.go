@@ -224,7 +224,7 @@ func (s *subscriber) restoreNamesakes() {
 func (s *subscriber) mayHaveMissedClaims() bool { return s.since <= s.t.relinked }
 
 // mayHaveAbsentNamesake reports whether a neighbour that is away has a subscription with a claim's
-// client id and name, from which the client may have come.
+// client id, name and topic, from which the client may have come.
 func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool {
 	if c.State != roaming.Connecting {
 		return false
@@ -234,7 +234,8 @@ func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool
 		return false
 	}
 	for _, l := range t.directory.byClientID[c.ClientID] {
-		if !l.Left && t.directory.isAbsent(l.peer) && t.network.IsKnown(l.peer) {
+		isAway := t.directory.isAbsent(l.peer) && t.network.IsKnown(l.peer)
+		if isAway && !l.Left && l.Topic == c.Namesake.Topic {
 			return true
 		}
 	}

@@ -69,6 +69,7 @@ func (h *header) claimedNamesake() *roaming.Namesake {
 func (s *subscriber) recordExisting(d *dest.Durable) {
 	t, h := s.t, &s.header
 	r := &failoverRecord{Namesake: roaming.Namesake{User: d.OwnerName(), HasNoUser: d.Owner() == nil,
+		Topic:      d.Dest.Name.Name,
 		Definition: definitionOf(subscriptionOf(d.ConsumerInfo())),
 		Began:      t.network.ConnectTimeAfter(0), Used: t.network.NextConnectTime(0)}}
 	if began, isKnown := d.Began(); isKnown {
@@ -103,15 +104,17 @@ func (t *Subscribers) adoptAll() {
 
 // prove completes a claim in the scope Failover. s is this broker's session, or nil.
 func (t *Subscribers) prove(cl *claim, s *subscriber) {
-	var definition string
-	if cl.wanted != nil {
-		definition = definitionOf(cl.wanted)
-	} else if sub := s.subscriptions[jmsFilter]; sub != nil {
-		definition = definitionOf(sub)
+	cl.Namesake = &roaming.Namesake{User: cl.conn.Principal.User, Began: t.network.NextConnectTime(0),
+		HasAbsentPeer: t.network.Directory().AnyAway()}
+	sub := cl.wanted
+	if sub == nil {
+		sub = s.subscriptions[jmsFilter]
 	}
-	cl.Login = t.provenLogin(definition, cl.conn)
-	cl.Namesake = &roaming.Namesake{Definition: definition, User: cl.conn.Principal.User,
-		Began: t.network.NextConnectTime(0), HasAbsentPeer: t.network.Directory().AnyAway()}
+	if sub != nil {
+		cl.Namesake.Topic = sub.Topic
+		cl.Namesake.Definition = definitionOf(sub)
+	}
+	cl.Login = t.provenLogin(cl.Namesake.Definition, cl.conn)
 	if s != nil && s.continuesFor(cl) {
 		cl.Namesake.Began = s.header.Failover.Began
 		cl.Namesake.Used = s.header.Failover.Used
@@ -147,6 +150,7 @@ func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 	if s.continuesFor(cl) {
 		r = h.Failover
 	}
+	r.Topic = cl.Namesake.Topic
 	r.Definition = cl.Namesake.Definition
 	r.User = cl.Namesake.User
 	r.HasNoUser = false
@@ -210,7 +214,7 @@ func (t *Subscribers) sortClaim(c *roaming.Claim, from roaming.Route, answered f
 	}
 	if t.mayHaveAbsentNamesake(c, from) {
 		t.network.Answer(from, roaming.Claim{ClientID: c.ClientID, State: roaming.Offline,
-			Namesake: &roaming.Namesake{IsAbsent: true}})
+			Namesake: &roaming.Namesake{Topic: c.Namesake.Topic, IsAbsent: true}})
 	}
 	t.followLogin(c, from)
 	if cl != nil && cl.Login != c.Login {
