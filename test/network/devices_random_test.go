@@ -36,6 +36,10 @@ func newFleetRun(seed uint64, level string) *fleetRun {
 	r.random = rand.New(rand.NewPCG(seed, 5))
 	r.add("world seed=%d", seed)
 	r.addShape(level)
+	// Without peerGroups, sessions cross only a bridge whose user may read and write all topics.
+	for i, line := range r.lines {
+		r.lines[i] = strings.Replace(line, bridgePermissions, bridgePermissions+",net:rwa:topic://>", 1)
+	}
 	r.add("run 6s")
 	for range 3 {
 		r.addMover()
