@@ -154,15 +154,20 @@ func (in *Inspector) Status() Status {
 // its slice, and may call done before it returns.
 func (in *Inspector) StatusInSlices(done func(Status)) {
 	w := in.newStatusWalk()
+	if !w.readSlice() {
+		done(w.end())
+		return
+	}
 	var step func()
 	step = func() {
 		if w.readSlice() {
 			in.Runtime.Soon(step)
-		} else {
-			done(w.end())
+			return
 		}
+		s := w.end()
+		in.Runtime.Soon(func() { done(s) }) // the caller has long work of its own
 	}
-	step()
+	in.Runtime.Soon(step)
 }
 
 // statusWalk collects the destinations of a Status.
