@@ -42,11 +42,16 @@ var beans = map[string]string{
 	"RecoveredXATransactionView":      brokerBean + ",transactionType=RecoveredXaTransaction,*",
 }
 
+// compared are the classes whose MBeans have the same names on ActiveMQ, and whose arguments do not
+// come from Hopwire's API.
+var compared = []string{"BrokerView", "QueueView", "TopicView", "SubscriptionView", "HealthView"}
+
 // arguments has a value for each name of a parameter.
 var arguments = map[string]string{
 	"messageId": "$id", "destinationName": "target", "selector": "k = '$key'", "max": "1",
 	"body": "m", "headers": "{}", "user": "", "password": "", "properties": "body=m",
-	"delimiter": ",", "name": "$new", "filter": "{}", "page": "1", "pageSize": "100", "type": "tcp",
+	"delimiter": ",", "name": "$new", "page": "1", "pageSize": "100", "type": "tcp",
+	"filter":   `{"name":"","filter":"","sortColumn":"name","sortOrder":"asc"}`,
 	"clientId": "$new", "subscriberName": "kept", "topicName": "news", "connectorName": "absent",
 	"jobId": "$job", "includeDestinationName": "true",
 	"start": "2001-01-01 00:00:00", "finish": "2001-01-02 00:00:00",
@@ -55,11 +60,12 @@ var arguments = map[string]string{
 // member says how an operation or an attribute differs from the default: it is flat, runs on the
 // MBean of its class in beans, and takes its arguments from arguments.
 type member struct {
-	growth    growth
-	bean      string
-	arguments map[string]string
-	undo      func(*site)
-	excuse    string // why it is not measured
+	growth     growth
+	bean       string
+	arguments  map[string]string
+	undo       func(*site)
+	isOnlyOurs bool   // ActiveMQ refuses these arguments
+	excuse     string // why it is not measured
 }
 
 var (
@@ -78,6 +84,7 @@ var members = map[string]member{
 	"BrokerView.queryQueues":              readsAll,
 	"BrokerView.queryTopics":              readsAll,
 	"BrokerView.resetStatistics":          readsAll,
+	"BrokerView.removeNetworkConnector":   {isOnlyOurs: true},
 	"BrokerView.addConnector":             isRefused,
 	"BrokerView.addNetworkConnector":      isRefused,
 
@@ -175,7 +182,7 @@ func attributeRequest(class, name, javaType string) request {
 	if strings.HasPrefix(javaType, "[") { // a list of MBeans
 		g = linear
 	}
-	return request{name: class + "." + name, growth: g, inActiveMQ: true,
+	return request{name: class + "." + name, growth: g, inActiveMQ: slices.Contains(compared, class),
 		prepare: func(s *site) (run, undo func()) {
 			r := jolokiaRequest{Type: "read", MBean: s.findBean(beans[class]), Attribute: name}
 			return func() { s.jolokia(r) }, func() {}
@@ -205,7 +212,7 @@ func operationRequest(class, name string, o overload, m *member) request {
 		}
 	}
 	return request{name: class + "." + name + "(" + strings.Join(names, ", ") + ")",
-		growth: m.growth, prepare: prepare, inActiveMQ: true}
+		growth: m.growth, prepare: prepare, inActiveMQ: slices.Contains(compared, class) && !m.isOnlyOurs}
 }
 
 // findBean returns the name of the first MBean that matches a pattern with placeholders.

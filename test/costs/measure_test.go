@@ -27,6 +27,7 @@ import (
 var (
 	out          = flag.String("out", "", "measure the requests, and write their table to this file")
 	chosen       = flag.String("rows", "", "a regular expression for the names of the requests")
+	withTenfold  = flag.Bool("tenfold", true, "measure the large broker too")
 	withActiveMQ = flag.Bool("activemq", true, "measure ActiveMQ too")
 )
 
@@ -34,6 +35,8 @@ const (
 	usualSize size = 10_000
 	// longestPause is for how long a request may hold the loop at a time.
 	longestPause = 20 * time.Millisecond
+	// warmUps are the runs of a cheap request before it is measured on ActiveMQ, whose JVM compiles.
+	warmUps = 10
 	// noise is the CPU time below which a difference says nothing.
 	noise = time.Millisecond
 )
@@ -65,8 +68,10 @@ func TestMeasureRequests(t *testing.T) {
 		return costs
 	}
 	usual := column("usual", broker.Hopwire, usualSize)
-	tenfold := column("tenfold", broker.Hopwire, 10*usualSize)
-	var theirs map[string]cost
+	var tenfold, theirs map[string]cost
+	if *withTenfold {
+		tenfold = column("tenfold", broker.Hopwire, 10*usualSize)
+	}
 	if *withActiveMQ {
 		theirs = column("ActiveMQ", broker.ActiveMQ6, usualSize)
 	}
@@ -125,6 +130,9 @@ func startProcess(t *testing.T, kind broker.Kind, n size) (s *site, pid int) {
 
 func (s *site) costOf(r *request, pid int, kind broker.Kind) (c cost) {
 	const runs = 5
+	for i := 0; i < warmUps && kind.Real() && r.growth == flat; i++ {
+		s.measure(r, func(run func()) { run() })
+	}
 	var times []time.Duration
 	for range runs {
 		s.measure(r, func(run func()) {
