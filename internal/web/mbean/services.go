@@ -30,13 +30,10 @@ const nearlyFull = 90
 // findings has ActiveMQ's warnings and Hopwire's own problems. A bridge that is down is left out,
 // because ActiveMQ stays "Good" then, and load balancers that ask this MBean rely on it.
 func findings(v *View) (list []finding) {
-	for _, d := range v.query(operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue},
-		Filter: operate.NoConsumer}) {
-		if d.Producers > 0 {
-			list = append(list, finding{"org.apache.activemq.noConsumer", "WARNING",
-				"Queue " + d.PhysicalName + " has no consumers",
-				v.destinationName(parseDestination(d.Name)).String()})
-		}
+	for _, d := range unconsumedWithProducers(v) {
+		list = append(list, finding{"org.apache.activemq.noConsumer", "WARNING",
+			"Queue " + d.PhysicalName + " has no consumers",
+			v.destinationName(parseDestination(d.Name)).String()})
 	}
 	usage := func(id, store string, percent int) {
 		if percent > nearlyFull {
@@ -54,6 +51,21 @@ func findings(v *View) (list []finding) {
 		}
 	}
 	return list
+}
+
+// unconsumedWithProducers returns those queues in the order of their names. It asks first for the
+// queues with the most producers, because describing thousands of idle queues would cost more.
+func unconsumedWithProducers(v *View) []operate.Destination {
+	q := operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue}, Filter: operate.NoConsumer,
+		Sort: operate.ByProducers, Descending: true}
+	isIdle := func(d operate.Destination) bool { return d.Producers == 0 }
+	for q.Limit = 16; ; q.Limit *= 16 {
+		list := slices.DeleteFunc(v.query(q), isIdle)
+		if len(list) < q.Limit {
+			slices.SortFunc(list, func(x, y operate.Destination) int { return cmp.Compare(x.Name, y.Name) })
+			return list
+		}
+	}
 }
 
 func healthStatus(v *View) string {
