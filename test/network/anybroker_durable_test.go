@@ -76,6 +76,15 @@ func (r *anyBrokerRun) moveSubscriber() {
 	r.add("run %s", noticed)
 }
 
+// moveDuringCut moves a subscriber while a link is cut. A broker that has been cut off since a
+// subscription began is excused. So no third broker publishes, and no second move follows.
+func (r *anyBrokerRun) moveDuringCut() {
+	mover := r.pick(movers...)
+	from, to := r.moverAt[mover], r.pick(r.usable...)
+	r.move(mover, to)
+	r.sendNews(r.pick(from, to))
+}
+
 func (r *anyBrokerRun) publishNews() { r.sendNews(r.pick(r.usable...)) }
 
 func (r *anyBrokerRun) sendNews(at string) {

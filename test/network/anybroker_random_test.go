@@ -197,6 +197,7 @@ func (r *anyBrokerRun) cut() {
 	r.publishOrders()
 	r.publishToTills()
 	r.publishNews()
+	r.moveDuringCut()
 	r.add("heal %s\nrun 10s", link)
 }
 

@@ -204,6 +204,10 @@ func (s *subscriber) missingHistory(cl *claim) *historyGap {
 		mayBeCutOff := st.For != "" && s.t.directory.isAbsent(st.For) && !s.t.directory.isGone(st.For)
 		if hasAsked && mayBeCutOff {
 			found.left = now
+			// A TTL may keep the claim from a broker that still gets messages from its other peers.
+			if !s.t.outlivesBrokers() {
+				found.lost = now
+			}
 		}
 		found.wasFed = latest.Taken
 		if st.ConnectTime > found.connect {

@@ -167,6 +167,10 @@ func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 		// The subscription here has collected what the client has consumed on its last broker.
 		r.SharedUntil = s.t.rt.Wall()
 	}
+	if cl.conn.Info.FailoverReconnect && cl.Namesake.HasAbsentPeer {
+		// The client may have been on that peer meanwhile, and have had what the peer will bring.
+		s.forgotten = s.t.rt.Wall()
+	}
 	for _, st := range cl.states {
 		r.merge(st.Failover)
 	}
