@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/base/advice"
@@ -186,6 +187,7 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	view := operate.FailureView{Broker: mg.b.config.Name, Details: wanted.log, OneWay: oneWay,
 		Reloads: mg.b.followsFile() || mg.b.identities.ldap != nil}
 	ofFailures := view.Findings(found.Failing, ofState)
+	adviseOnReleasedDoubts(ofFailures)
 	out.Add(ofState...)
 	out.Add(mg.stoppedMeshFindings(&o.Status)...)
 	out.Add(mg.absentPeerFindings(peers)...)
@@ -206,7 +208,21 @@ func (mg *management) describeFinding(f *inspect.Finding) operate.Finding {
 		ways = mg.faultyWays(f.Name)
 	}
 	clients := operate.FromClients("", mg.b.core.ConsumersOf(f.Name, maxLocatedConsumers))
-	return operate.FromFinding(mg.b.config.Name, f, ways, clients.Consumers)
+	described := operate.FromFinding(mg.b.config.Name, f, ways, clients.Consumers)
+	if f.Row.Reason == message.InDoubt && f.Row.Peer != "" {
+		described.Fix = strings.Replace(described.Fix, "PEER", advice.Argument(f.Row.Peer), 1)
+	}
+	return described
+}
+
+// adviseOnReleasedDoubts corrects the fix for messages that are no longer in doubt. The fix of
+// their reason code would advise retiring a peer that has just been retired.
+func adviseOnReleasedDoubts(ofFailures []operate.Finding) {
+	for i := range ofFailures {
+		if f := &ofFailures[i]; f.Reason == string(message.InDoubt) {
+			f.Fix = "check whether the peer has delivered them too; they have the redelivered flag"
+		}
+	}
 }
 
 // markOrphan corrects the finding of a network durable subscription that no bridge will forward.
