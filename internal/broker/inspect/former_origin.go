@@ -17,7 +17,7 @@ func (x *explainer) describeFormerOrigin(row *ExplainRow, m *message.Message) {
 	}
 	queue := advice.Argument(ShortName(x.d.Name))
 	command := "hopwire move " + queue + " " + queue
-	row.Remark = "their origin is unknown: no broker of this network has the id with which they" +
+	row.Remark = "their origin is unknown: no neighbour of this broker has the id with which they" +
 		" were forwarded, for example because that broker was ActiveMQ"
 	row.Remedy = "run " + command + ", after which they count as sent to this broker"
 	row.Commands = []string{command}
