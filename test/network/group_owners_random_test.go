@@ -63,8 +63,8 @@ func playOwnersRun(t *testing.T, seed uint64, level string) *ownersRun {
 	return r
 }
 
-// playBarriersRun plays a seed in which TTLs, lists, permissions, policies and other kinds of broker
-// keep messages from their groups' consumers. Each broker has a worker that stays.
+// playBarriersRun plays a seed in which TTLs, lists, permissions, policies and other kinds of
+// broker keep messages from their groups' consumers. Each broker has a worker that stays.
 func playBarriersRun(t *testing.T, seed uint64) *ownersRun {
 	r := newOwnersRun(t, seed)
 	r.brokers = []string{"a", "b", "c", "d"}

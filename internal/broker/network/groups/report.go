@@ -146,7 +146,8 @@ func (g *group) holders() (all []message.BrokerID) {
 
 // hear updates the queue's state from another broker's query.
 func (o *order) hear(q *question) {
-	if q.IsOneGroup && !o.isOneGroup && o.hasOwners && !o.isDefault && len(o.dest.Queue.Cursors()) == 0 {
+	mayBeOneGroup := o.hasOwners && !o.isDefault
+	if q.IsOneGroup && !o.isOneGroup && mayBeOneGroup && len(o.dest.Queue.Cursors()) == 0 {
 		o.restart(true)
 	}
 	// Sparing censuses may leave out a broker without consumers, which therefore is never missed.

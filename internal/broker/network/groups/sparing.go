@@ -72,7 +72,9 @@ func (o *order) noteArrival(g *group, e *queue.Entry, isOnly bool) {
 }
 
 // mayOpen reports whether a local consumer could become the consumer of a group.
-func (o *order) mayOpen(g *group) bool { return len(o.dest.Consumers) > 0 && o.consumerOf(g) == nil }
+func (o *order) mayOpen(g *group) bool {
+	return len(o.dest.Consumers) > 0 && o.consumerOf(g) == nil
+}
 
 // noteFirstConsumer is called when a consumer opens on a queue that had none.
 func (o *order) noteFirstConsumer() {
