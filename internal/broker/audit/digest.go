@@ -103,7 +103,9 @@ func (s *Digest) Merge(encoded [2][]byte, limit int) {
 // remembers what it has had.
 type Succession struct {
 	// Key must be in each message that is handed over.
-	Key               int64
+	Key int64
+	// Offered counts the calls of Admit.
+	Offered           uint64
 	published, handed Digest
 }
 
@@ -132,6 +134,7 @@ func (s *Succession) WasHanded(m *message.Message) bool { return s != nil && s.h
 
 // Admit records a message, or a retained copy, that is handed over. It reports whether that is new.
 func (s *Succession) Admit(m *message.Message, isRetained bool) bool {
+	s.Offered++
 	has := func(name string) bool {
 		return s.published.HasID(&m.ID, name) || s.handed.HasID(&m.ID, name)
 	}

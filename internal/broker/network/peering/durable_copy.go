@@ -3,6 +3,7 @@ package peering
 import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -22,31 +23,32 @@ type durableCopy struct {
 	to     message.ConsumerID
 	wanted func(*message.Message) bool
 
-	copied, ends queue.Ends // where each band ended at the last round, and at this one
-	band         int        // the band that is being browsed
-	view         *queue.Browser
-	page         []*queue.Entry // entries from the store that are still to be sent
-	isPaused     bool           // a read or a later event will continue the round
+	next     roaming.CopyPosition // the entries before it have been sent or left out
+	ends     queue.Ends           // where each band ended when the round began
+	band     int                  // the band that is being browsed
+	view     *queue.Browser
+	page     []*queue.Entry // entries from the store that are still to be sent
+	isPaused bool           // a read or a later event will continue the round
 
-	inFlight int
-	bytes    int64       // the size of the messages in flight
-	done     func(error) // nil between rounds
+	unconfirmed []uint64    // the sequences of the messages that are in flight, or have failed
+	bytes       int64       // the size of the messages in flight
+	done        func(error) // nil between rounds
 }
 
 // Copy implements sessions.Handovers.
 func (p *Peering) Copy(from *dest.Durable, via *roaming.Network, path []message.BrokerID,
-	id store.DestID, key int64, wanted func(*message.Message) bool) roaming.Copier {
+	id store.DestID, key int64, start roaming.CopyPosition,
+	wanted func(*message.Message) bool) roaming.Copier {
 	if !via.Forwards(path[0]) {
 		path = p.forwardPath(path)
 	}
-	return &durableCopy{p: p, from: from, via: via, path: path, wanted: wanted,
+	return &durableCopy{p: p, from: from, via: via, path: path, wanted: wanted, next: start,
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 }
 
 // Round implements roaming.Copier.
 func (c *durableCopy) Round(done func(error)) {
 	c.done = done
-	c.copied = c.ends
 	c.ends = c.from.Dest.Queue.Ends()
 	c.band = 0
 	c.isPaused = true
@@ -55,7 +57,15 @@ func (c *durableCopy) Round(done func(error)) {
 }
 
 // Stop implements roaming.Copier.
-func (c *durableCopy) Stop() { c.done = nil }
+func (c *durableCopy) Stop() roaming.CopyPosition {
+	c.done = nil
+	confirmed := c.next
+	for _, seq := range c.unconfirmed {
+		band := message.BandOf(seq)
+		confirmed[band] = min(confirmed[band], seq)
+	}
+	return confirmed
+}
 
 func (c *durableCopy) resume() {
 	c.isPaused = false
@@ -75,7 +85,7 @@ func (c *durableCopy) run() {
 			c.page = c.page[1:]
 		case c.band < len(c.ends):
 			c.advance()
-		case c.inFlight > 0:
+		case len(c.unconfirmed) > 0:
 			return
 		default:
 			c.end(nil)
@@ -84,12 +94,12 @@ func (c *durableCopy) run() {
 }
 
 func (c *durableCopy) hasRoom() bool {
-	return c.inFlight < handoverMessages && c.bytes < handoverBytes
+	return len(c.unconfirmed) < handoverMessages && c.bytes < handoverBytes
 }
 
 // advance sends the next entry in memory, starts a read, or goes on to the next band.
 func (c *durableCopy) advance() {
-	first, end := max(c.copied[c.band], message.BandStart(c.band)), c.ends[c.band]
+	first, end := max(c.next[c.band], message.BandStart(c.band)), c.ends[c.band]
 	if first >= end {
 		c.band++
 		return
@@ -105,6 +115,7 @@ func (c *durableCopy) advance() {
 		c.read(from, to)
 	default:
 		c.view = nil
+		c.next[c.band] = end
 		c.band++
 	}
 }
@@ -123,26 +134,27 @@ func (c *durableCopy) read(from, to uint64) {
 }
 
 func (c *durableCopy) send(e *queue.Entry) {
-	m, size := e.Message, e.Message.Size()
+	m, size, seq := e.Message, e.Message.Size(), e.Seq
+	c.next[message.BandOf(seq)] = seq + 1
 	if !c.wanted(m) || m.Expired(c.p.rt.Wall()) || c.via.Refuses(c.path[0], m) != "" {
 		return
 	}
 	m = withTargetConsumer(m, c.to)
 	m.RedeliveryCounter = max(1, e.RedeliveryCount())
+	c.unconfirmed = append(c.unconfirmed, seq)
+	c.bytes += size
 	err := c.via.Carry(c.path, m, func(err error) {
-		c.inFlight--
-		c.bytes -= size
 		if err != nil {
 			c.end(err)
+			return
 		}
+		lists.Remove(&c.unconfirmed, seq)
+		c.bytes -= size
 		c.run()
 	})
 	if err != nil {
 		c.end(err)
-		return
 	}
-	c.inFlight++
-	c.bytes += size
 }
 
 func (c *durableCopy) end(err error) {

@@ -3,6 +3,7 @@ package roaming
 import (
 	"slices"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
 
@@ -57,8 +58,8 @@ func (n *Namesake) Valid() bool {
 	return n == nil || (n.Began.Valid() && n.Used.Valid() && len(n.Former) <= MaxFormerLogins)
 }
 
-// mayHearOfNamesake reports whether a claim, which may be nil, may cross the link. Any user can pose
-// as a peer, and must not learn who subscribes to the topics that it may not read.
+// mayHearOfNamesake reports whether a claim, which may be nil, may cross the link. Any user can
+// pose as a peer, and must not learn who subscribes to the topics that it may not read.
 func (n *neighbour) mayHearOfNamesake(c *Claim) bool {
 	return c == nil || c.Namesake == nil || n.Trusted || n.mayHearOf([]string{c.Namesake.Topic})
 }
@@ -82,8 +83,12 @@ type Copier interface {
 	// Round copies the messages that have come since the last round, and then calls done in a later
 	// event, unless Stop is called first. After an error or Stop, there must be no further round.
 	Round(done func(error))
-	Stop()
+	// Stop returns the position before which all copies have been confirmed.
+	Stop() CopyPosition
 }
+
+// CopyPosition has a sequence for each band of a durable subscription's queue.
+type CopyPosition [message.Bands]uint64
 
 // HasTTL reports whether a TTL limits how far a message gets over the links of a route.
 func (r Route) HasTTL() bool { return r.hops < maxHops }

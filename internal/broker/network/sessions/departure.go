@@ -37,7 +37,7 @@ type Handovers interface {
 	HandOverLocally(from, to *dest.Durable, emptied func())
 	// Copy is like HandOver for copies of the wanted messages. It begins with the first round.
 	Copy(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
-		key int64, wanted func(*message.Message) bool) roaming.Copier
+		key int64, start roaming.CopyPosition, wanted func(*message.Message) bool) roaming.Copier
 }
 
 // departure is the state of a session that has left.

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
 )
 
 // A new subscription asks each older namesake that has no consumer for a copy of its backlog. It
@@ -47,17 +48,21 @@ type backlogCopy struct {
 
 	request *copyRequest // nil unless the copy is running
 	from    *dest.Durable
-	copier  roaming.Copier
-	timer   loop.Timer
-	echoAt  time.Duration // when the next echo is due; monotonic
-	echoes  int           // the complete echoes in a row
-	retry   time.Duration // the pause after the next failure
+	// into is the namesake's durable subscription, which has confirmed the messages before position.
+	into     store.DestID
+	position roaming.CopyPosition
+	copier   roaming.Copier
+	timer    loop.Timer
+	echoAt   time.Duration // when the next echo is due; monotonic
+	echoes   int           // the complete echoes in a row
+	retry    time.Duration // the pause after the next failure
 }
 
 func (r *failoverRecord) noteCopied(began roaming.ConnectTime) (isNew bool) {
 	isNew = began < r.Began && !slices.Contains(r.Copied, began)
 	if isNew {
 		r.Copied = append(slices.Clip(r.Copied), began)
+		r.Copied = r.Copied[max(0, len(r.Copied)-maxNamesakes):]
 	}
 	return isNew
 }
@@ -82,12 +87,17 @@ func (s *subscriber) askForCopy(c *heardClaim) {
 	t.send(c.from, sessionMessage{ClientID: c.ClientID, Login: c.Login, Copy: request})
 }
 
-// endSuccessionLater frees the memory with which d detects duplicate copies. A copy that still runs
-// then is refused, and is asked for again.
+// endSuccessionLater frees the memory with which d detects duplicate copies, once no copy has come
+// for a while. A later one is refused, and is asked for again.
 func (s *subscriber) endSuccessionLater(d *dest.Durable) {
+	succession, offered := d.Successor, d.Successor.Offered
 	loop.Stop(&s.namesakes.copyEnd)
 	s.namesakes.copyEnd = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
-		if s.arrival == nil {
+		switch {
+		case d.Successor != succession, s.arrival != nil: // a move is in charge of it
+		case succession.Offered != offered:
+			s.endSuccessionLater(d)
+		default:
 			d.Successor = nil
 		}
 	})
@@ -167,13 +177,18 @@ func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
 	}
 	c.stop()
 	c.request = request
-	c.from = s.durable(s.durableKey.Name)
+	if d := s.durable(s.durableKey.Name); d != c.from || request.To.ID != c.into {
+		c.from = d
+		c.into = request.To.ID
+		c.position = roaming.CopyPosition{}
+	}
 	if c.isNeedless || c.from == nil {
 		c.finish()
 		return
 	}
+	wanted := func(m *message.Message) bool { return c.isOldEnough(m) && request.isInReach(m, from) }
 	c.copier = s.t.handovers.Copy(c.from, s.t.network, from.Path, request.To.ID, request.To.Key,
-		func(m *message.Message) bool { return c.isOldEnough(m) && request.isInReach(m, from) })
+		c.position, wanted)
 	c.echoAt = s.t.rt.Mono() + copyMargin
 	c.echoes = 0
 	c.round()
@@ -229,7 +244,7 @@ func (c *backlogCopy) askForLateMessages() {
 		c.echoAt = s.t.rt.Mono() + copyMargin
 		if incomplete {
 			c.echoes = 0
-			c.echoAt += endGap
+			c.echoAt += s.t.cfg.FollowTimeout
 		}
 		c.round()
 	}
@@ -250,6 +265,9 @@ func (c *backlogCopy) finish() {
 // fail ends the copy, and offers it again later.
 func (c *backlogCopy) fail() {
 	c.stop()
+	if c.retry == lastSearch && (c.to.Path == nil || !c.s.t.network.Forwards(c.to.Path[0])) {
+		return // no bridge forwards there, and the claims are repeated when one opens
+	}
 	c.timer = c.s.t.rt.After(c.retry, c.offer)
 	c.retry = min(2*c.retry, lastSearch)
 }
@@ -257,7 +275,7 @@ func (c *backlogCopy) fail() {
 func (c *backlogCopy) stop() {
 	loop.Stop(&c.timer)
 	if c.copier != nil {
-		c.copier.Stop()
+		c.position = c.copier.Stop()
 	}
 	c.copier = nil
 	c.request = nil

@@ -25,9 +25,9 @@ import (
 // the session state.
 const probeTime = roaming.AnswerTime / 2
 
-// maxUsedSince limits failoverRecord.UsedSince. A full list is replaced by an entry for which no
-// namesake answers, so the next connect flags all that is pending.
-const maxUsedSince = 1024
+// maxNamesakes limits the lists of a failoverRecord, at the price of flagged repeats. A full
+// UsedSince is replaced by an entry for which no namesake answers. Copied loses its oldest entry.
+const maxNamesakes = 1024
 
 // heardClaim is the claim of a namesake, with the route to its broker.
 type heardClaim struct {
@@ -74,10 +74,11 @@ func (s *subscriber) isNamesake(c *roaming.Claim) bool {
 func (s *subscriber) onNamesake(c heardClaim, answered func()) {
 	s.noteNamesake(&c)
 	answer := func(isTwin bool) {
-		if isTwin {
+		isCurrent := s.t.byClientID[c.ClientID] == s.session // it may have ended during the probe
+		if isCurrent && isTwin {
 			s.noteTwin(&c)
 		}
-		if s.t.byClientID[c.ClientID] == s.session && c.from.Flooded {
+		if isCurrent && c.from.Flooded {
 			own := s.claim()
 			own.Namesake.IsTwin = isTwin
 			s.t.network.Answer(c.from, own)
@@ -95,7 +96,7 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 	isLater := c.ConnectTime > h.ConnectTime
 	isNewUse := isLater && !slices.Contains(r.UsedSince, c.Namesake.Began)
 	if isNewUse {
-		if len(r.UsedSince) == maxUsedSince {
+		if len(r.UsedSince) == maxNamesakes {
 			r.UsedSince = []roaming.ConnectTime{someTime}
 		}
 		r.UsedSince = append(slices.Clip(r.UsedSince), c.Namesake.Began)

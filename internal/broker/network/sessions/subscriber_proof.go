@@ -27,7 +27,7 @@ type failoverRecord struct {
 	IsOpen bool `json:"open,omitempty"`
 	// HasNamesake means that another broker has a matching subscription with a different login.
 	HasNamesake bool `json:"hasNamesake,omitempty"`
-	// HasTwin means that a namesake has once been another client's. That spares the operator warnings.
+	// HasTwin means that a namesake has once been another client's.
 	HasTwin bool `json:"hasTwin,omitempty"`
 	// UsedSince has the Began of each namesake that a client has used since the last connect here.
 	UsedSince []roaming.ConnectTime `json:"usedSince,omitempty"`
@@ -113,12 +113,26 @@ func (t *Subscribers) prove(cl *claim, s *subscriber) {
 	if sub != nil {
 		cl.Namesake.Topic = sub.Topic
 		cl.Namesake.Definition = definitionOf(sub)
+	} else if r := s.header.Failover; r != nil { // an earlier broker must still learn of the end
+		cl.Namesake.Topic = r.Topic
+		cl.Namesake.Definition = r.Definition
 	}
 	cl.Login = t.provenLogin(cl.Namesake.Definition, cl.conn)
+	if s != nil && s.mayBeOfTwin(cl) {
+		// The client may use the subscription, as on one broker, but must not take it away later.
+		cl.Login = t.provenLogin(cl.Namesake.Definition, nil)
+	}
 	if s != nil && s.continuesFor(cl) {
 		cl.Namesake.Began = s.header.Failover.Began
 		cl.Namesake.Used = s.header.Failover.Used
 	}
+}
+
+// mayBeOfTwin reports whether a failover client has come to a subscription that another client may
+// use, whose broker is this one.
+func (s *subscriber) mayBeOfTwin(cl *claim) bool {
+	return cl.conn.Info.FailoverReconnect && s.header.Login != cl.Login && s.continuesFor(cl) &&
+		s.header.Failover.HasTwin
 }
 
 // needsAnswers reports whether a command must wait for the echo of its claim. It must if the

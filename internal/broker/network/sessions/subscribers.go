@@ -169,7 +169,7 @@ func (st *sessionState) validForSubscriber() bool {
 			return false
 		}
 	}
-	if st.Failover != nil && !st.Failover.Valid() {
+	if r := st.Failover; r != nil && (!r.Valid() || len(r.Copied) > maxNamesakes) {
 		return false
 	}
 	return len(st.Subscriptions) <= 1 && len(st.Flights) == 0 && len(st.Received) == 0 && st.Born == 0
