@@ -100,11 +100,11 @@ func (c *durableCopy) hasRoom() bool {
 // advance sends the next entry in memory, starts a read, or goes on to the next band.
 func (c *durableCopy) advance() {
 	first, end := max(c.next[c.band], message.BandStart(c.band)), c.ends[c.band]
-	if first >= end {
-		c.band++
-		return
-	}
 	if c.view == nil {
+		if first >= end {
+			c.band++
+			return
+		}
 		c.view = c.from.Dest.Queue.Browse()
 		c.view.Between(first, end-1)
 	}
