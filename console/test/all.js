@@ -7,8 +7,9 @@ import "./map.js";
 import "./overview.js";
 import "./pages.js";
 import "./topics.js";
-import "./actions.js";
+// The history lists only 30 different actions in a minute, so its steps come before the actions.
 import "./history.js";
+import "./actions.js";
 import "./outages.js";
 import "./members.js";
 
