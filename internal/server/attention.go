@@ -231,13 +231,14 @@ func markOrphan(f *inspect.Finding, orphans []bridge.Orphan) {
 		if o := &orphans[i]; o.ClientID == f.Durable.ClientID && o.Name == f.Durable.Name {
 			f.Row.Reason = message.Orphaned
 			f.Row.Remark = o.Why
-			key := advice.Argument(o.ClientID) + " " + advice.Argument(o.Name)
-			command := "hopwire adopt-durable " + key
+			clientID, name := advice.Argument(o.ClientID), advice.Argument(o.Name)
+			adopt := "hopwire adopt-durable " + clientID + " " + name
+			command := adopt
 			f.Row.Remedy = "run " + command + " to forward its messages"
 			if o.PeerIsRemoved { // no bridge leads to that peer any more
-				command = "hopwire remove-durable " + key
-				f.Row.Remedy = "if its subscribers are gone, run " + command + "; otherwise name their" +
-					" broker with --peer in hopwire adopt-durable"
+				command = "hopwire remove-durable " + clientID + " " + name
+				f.Row.Remedy = "if its subscribers are gone, run " + command + "; otherwise run " + adopt +
+					" --peer BROKER with their broker's name"
 			}
 			f.Row.Commands = []string{command}
 		}

@@ -62,9 +62,9 @@ func (s *site) repeatUntilAnomalies(n int, stage func()) {
 }
 
 // steadyTriangle is a triangle whose clients move only when the test makes them.
-func steadyTriangle(t *testing.T, attributes string) (s *site, a, b, c *node) {
+func steadyTriangle(t *testing.T, attributes ...string) (s *site, a, b, c *node) {
 	t.Parallel()
-	s = triangle(t, attributes)
+	s = triangle(t, attributes...)
 	s.options.Redeploy = 0
 	s.recover()
 	for _, n := range s.nodes {
@@ -147,8 +147,11 @@ func TestRepliesGoOnAfterTheRequestersOldBrokerReturns(t *testing.T) {
 	expectOnlyKnownFailures(t, s.finish())
 }
 
+// unlikeBrokers are settings with which no subscription moves between a and b.
+var unlikeBrokers = []string{`followDurable="true"`, "", ""}
+
 func TestItReportsTheBacklogThatADurableSubscriberLeavesBehind(t *testing.T) {
-	s, a, b, c := steadyTriangle(t, "")
+	s, a, b, c := steadyTriangle(t, unlikeBrokers...)
 	s.options.DrainWait = 3 * time.Second
 	s.pin("consumer", a, b)
 	s.pin("producer", c)
@@ -175,7 +178,7 @@ func (s *site) restartUnderSubscriber(first, second *node) {
 }
 
 func TestItReportsTheRepeatsOfADurableSubscriberInARollingRestart(t *testing.T) {
-	s, a, b, c := steadyTriangle(t, "")
+	s, a, b, c := steadyTriangle(t, unlikeBrokers...)
 	s.pin("consumer", b, a)
 	s.pin("producer", c)
 	s.start(verify.Durable)
@@ -187,7 +190,7 @@ func TestItReportsTheRepeatsOfADurableSubscriberInARollingRestart(t *testing.T) 
 
 func TestASubscriptionThatFollowsRepeatsNothingUnmarkedInOverlappingRestarts(t *testing.T) {
 	t.Parallel()
-	for _, attributes := range []string{roaming, `followDurable="true"`} {
+	for _, attributes := range []string{"", roaming, `followDurable="true"`} {
 		t.Run(attributes, func(t *testing.T) {
 			s, a, b, c := steadyTriangle(t, attributes)
 			s.options.DrainWait = wait.Timeout

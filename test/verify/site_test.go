@@ -79,15 +79,16 @@ func oneBroker(t *testing.T) *site {
 	return s
 }
 
-// triangle has the duplex connectors a to b, b to c and c to a. The attributes are the brokers'.
-func triangle(t *testing.T, attributes string) *site {
+// triangle has the duplex connectors a to b, b to c and c to a. The attributes are those of all
+// brokers, or of each.
+func triangle(t *testing.T, attributes ...string) *site {
 	s := newSite(t)
 	s.options.DrainWait = giveUpTime
 	ports, links := reserve(t, 3)
 	for i, name := range []string{"a", "b", "c"} {
 		links[i].Delay(linkDelay)
 		uri := "static:(" + links[(i+1)%3].URL() + ")?initialReconnectDelay=100&maxReconnectDelay=200"
-		s.add(broker.Options{Name: name, Port: ports[i], Attributes: attributes,
+		s.add(broker.Options{Name: name, Port: ports[i], Attributes: attributes[i%len(attributes)],
 			Connectors: []broker.Connector{{Name: "next", URI: uri, Attributes: `duplex="true"`}}}, links[i])
 	}
 	return s

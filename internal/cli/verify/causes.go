@@ -55,8 +55,8 @@ var (
 		Text: "A transaction's sends took effect, but a message that it had consumed came again.",
 		Fix:  outlastOutages}
 	subscriberMoved = &Cause{Code: "SUBSCRIBER_MOVED", Promise: "durable subscribers",
-		Text: "A durable subscriber that changes its broker has a subscription on each, so it gets" +
-			" messages again. Between ActiveMQ brokers, it also misses a backlog.",
+		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
+			" a backlog or gets messages again.",
 		Fix: setRoaming}
 	publicationLost = &Cause{Code: "PUBLICATION_LOST", Promise: "no loss",
 		Text: "A topic's message never reached a connected subscriber, although no client lost its" +

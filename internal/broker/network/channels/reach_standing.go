@@ -62,6 +62,9 @@ type queueQueries struct {
 	ofPeers []*peerQuery
 	// mustAskAgain means that a query which may still be needed has ended, or could not be sent.
 	mustAskAgain bool
+	// isPaused means that relayed queries have ended since the last sweep. None is sent before the
+	// next, or queries and their ends would chase each other around loops, and multiply at each fork.
+	isPaused bool
 }
 
 func (q reachQuery) isRelayed() bool { return q.Distance > 0 }
@@ -98,7 +101,7 @@ func (l *Link) askReach(q reachQuery) bool {
 		return false
 	}
 	all := l.table.Distances.queriesAbout(q.Queue)
-	if r.askedBytes+len(body) > maxStandingBytes {
+	if r.askedBytes+len(body) > maxStandingBytes || (all.isPaused && q.isRelayed()) {
 		all.mustAskAgain = true
 		return false
 	}
@@ -207,6 +210,7 @@ func (all *queueQueries) dropOfPeers(hasEnded func(*peerQuery) bool) {
 		return true
 	})
 	if len(all.ofPeers) < before {
+		all.isPaused = all.isPaused || slices.ContainsFunc(all.own, (*ownQuery).isRelayed)
 		all.endOwn((*ownQuery).isRelayed)
 		all.mustAskAgain = true
 	}
@@ -244,6 +248,7 @@ func (d *Distances) sweep() {
 	for _, name := range slices.Sorted(maps.Keys(d.queries)) {
 		all, queue := d.queries[name], message.Destination{Kind: message.Queue, Name: name}
 		hasMessages := d.HasMessages(queue)
+		all.isPaused = false
 		all.endOwn(func(x *ownQuery) bool {
 			// The peer has forgotten the query, so it would never report that its denial has ended.
 			isForgotten := x.round != x.link.reach.round && !x.isReached
