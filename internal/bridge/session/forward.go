@@ -49,6 +49,9 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	if x.Publication != (network.Publication{}) {
 		s.addPublication(m, x)
 	}
+	if m.Origin() != nil {
+		s.addOrigin(m)
+	}
 	// Advisories are recognised by destination, because any client can set JMSType to "Advisory".
 	advisory := m.Destination.IsAdvisory()
 	ask := !advisory && d.needsResponse(m)
@@ -93,6 +96,20 @@ func (s *Session) addPublication(m *message.Message, x network.Delivery) {
 		x.Publication.Known = ""
 	}
 	x.Publication.Send(m)
+}
+
+// maxOriginBytes is the longest string of OpenWire.
+const maxOriginBytes = 1<<15 - 2
+
+// addOrigin writes the origin of an outgoing dead letter into its cluster field. ActiveMQ would
+// show that to its clients, so it gets none.
+func (s *Session) addOrigin(m *message.Message) {
+	extra := m.Extras()
+	if s.hello.HopwireLevel > 0 && len(extra.Origin.Entry()) <= maxOriginBytes {
+		extra.Cluster = extra.ClusterWithOrigin()
+	}
+	extra.Origin = nil
+	m.SetExtra(extra)
 }
 
 // resumeAll resumes all subscriptions.

@@ -97,6 +97,7 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 	}
 	if s.releases() { // The queue's mirror or composite has made its copies already.
 		m.OriginalDestination = e.Message.OriginalDestination
+		m.SetOrigin(e.Message.Origin())
 		m.RedeliveryCounter = e.RedeliveryCount()
 		s.a.dests.MarkCopied(m)
 		to.Put(m, sender)
@@ -113,10 +114,11 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 func (s *Scan) readdressed(old *message.Message, to message.Destination) *message.Message {
 	rt, m := s.a.rt, old.Clone()
 	m.Destination, m.BrokerPath, m.RedeliveryCounter = to, nil, 0
-	m.SetExtra(message.Extra{Blob: old.Extras().Blob})
+	m.SetExtra(message.Extra{Blob: old.Extras().Blob, Origin: old.Origin().AfterMove()})
 	switch {
 	case s.Action == Retry:
 		m.OriginalDestination, m.Expiration = message.Destination{}, 0
+		m.SetOrigin(nil)
 	case m.OriginalDestination.IsZero():
 		m.OriginalDestination = s.Queue
 	}

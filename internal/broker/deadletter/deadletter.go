@@ -153,7 +153,16 @@ func (s *Strategy) deadCopy(l dest.DeadLetter) (*message.Message, error) {
 	dead.BrokerInTime = s.rt.Wall() // it arrives in the dead letter queue now
 	dead.Transaction = message.TransactionID{}
 	dead.OriginalDestination, dead.Destination = l.From.Source(m), queueFor(l)
+	dead.SetOrigin(originOf(l))
 	network.SetTargets(dead, nil)
 	network.ClearFedQueues(dead) // the rules of the dead letter queue make copies of their own
 	return dead, nil
+}
+
+func originOf(l dest.DeadLetter) *message.Origin {
+	o := &message.Origin{Destination: l.From.Source(l.Message)}
+	if s := l.From.Durable; s != nil {
+		o.ClientID, o.Subscription = s.Key.ClientID, s.Key.Name
+	}
+	return o
 }

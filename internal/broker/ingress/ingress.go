@@ -242,6 +242,7 @@ func (in *Ingress) inspect(s *Send) error {
 		in.rt.Trace.Record(s.Message, s.traced(trace.Received, "", inTransaction(s.Message)))
 	}
 	if s.Message.Extra != nil {
+		in.receiveOrigin(s)
 		in.sanitizeFed(s)
 	}
 	if s.Peer != nil && s.Name.IsQueue() && s.hasMetRules() {
@@ -273,6 +274,26 @@ func (in *Ingress) inspect(s *Send) error {
 func (s *Send) hasMetRules() bool {
 	return message.Visited(s.Message.BrokerPath, s.in.rt.ID) ||
 		strings.HasPrefix(string(s.Peer.ID), network.DrainPrefix)
+}
+
+// receiveOrigin takes the origin of a dead letter from its cluster field, if the sender is known to
+// be a Hopwire broker and may itself write to that origin. Anybody else could have an operator's
+// retry put a message into another team's queue.
+func (in *Ingress) receiveOrigin(s *Send) {
+	extra := s.Message.Extras()
+	cluster, origin := message.CutOrigin(extra.Cluster)
+	if origin == nil && extra.Origin == nil {
+		return
+	}
+	extra.Cluster, extra.Origin = cluster, nil
+	if origin != nil && s.Peer != nil && s.Peer.Hopwire {
+		isDialled := s.Conn == nil && !s.Peer.HasLoggedIn
+		isBroker := isDialled || in.peering.TrustsLogin(s.permissions())
+		if isBroker && s.permissions().Has(access.Write, origin.Destination) {
+			extra.Origin = origin
+		}
+	}
+	s.Message.SetExtra(extra)
 }
 
 // sanitizeFed removes from a message's list of fed queues (network.FedQueues) those that its sender

@@ -62,6 +62,7 @@ type Extra struct {
 	Cluster             []BrokerID
 	TargetConsumer      ConsumerID
 	Blob                *Blob
+	Origin              *Origin // of a dead letter; OpenWire has no such field
 }
 
 // Extras returns the rarely used fields, which are zero if Extra is nil.
@@ -76,7 +77,7 @@ func (m *Message) Extras() Extra {
 func (m *Message) SetExtra(r Extra) {
 	m.Extra = nil
 	if !r.OriginalTransaction.IsZero() || r.Cluster != nil ||
-		r.TargetConsumer != (ConsumerID{}) || r.Blob != nil {
+		r.TargetConsumer != (ConsumerID{}) || r.Blob != nil || r.Origin != nil {
 		m.Extra = new(r) // &r would allocate on every call
 	}
 }

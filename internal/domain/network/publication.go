@@ -26,24 +26,19 @@ type Publication struct {
 
 // The prefixes of a Publication on a link, and in a network durable.
 const (
-	agePrefix       = "<age "
-	publishedPrefix = "<published "
+	agePrefix       = message.AgePrefix
+	publishedPrefix = message.PublishedPrefix
 )
 
 // maxPublicationMs bounds Publication.Time at some 70 years, so that sums cannot overflow.
 const maxPublicationMs = 1 << 41
-
-func isPublication(entry message.BrokerID) bool {
-	text := string(entry)
-	return strings.HasPrefix(text, agePrefix) || strings.HasPrefix(text, publishedPrefix)
-}
 
 // HasPublication reports whether a message has a Publication in either form.
 func HasPublication(m *message.Message) bool {
 	if m.Extra == nil || len(m.Extra.Cluster) == 0 {
 		return false
 	}
-	return isPublication(m.Extra.Cluster[len(m.Extra.Cluster)-1])
+	return message.IsPublication(m.Extra.Cluster[len(m.Extra.Cluster)-1])
 }
 
 // Send adds the publication to a message that is about to cross a link. m must not be shared.

@@ -117,7 +117,7 @@ func flagsOf(m *message.Message) uint64 {
 	set(flagBrokerSequence, m.BrokerSequence != 0)
 	set(flagRedelivery, m.RedeliveryCounter != 0)
 	set(flagPath, len(m.BrokerPath) > 0)
-	set(flagCluster, len(few.Cluster) > 0)
+	set(flagCluster, len(few.Cluster) > 0 || few.Origin != nil)
 	set(flagTarget, few.TargetConsumer != message.ConsumerID{})
 	set(flagBlob, few.Blob != nil)
 	set(flagForeignID, m.ID.Text != "")
@@ -192,7 +192,7 @@ func encodeNumbers(b []byte, m *message.Message, has func(uint64) bool) []byte {
 		b = appendPath(b, m.BrokerPath)
 	}
 	if has(flagCluster) {
-		b = appendPath(b, m.Extra.Cluster)
+		b = appendPath(b, m.Extra.ClusterWithOrigin())
 	}
 	if has(flagTarget) {
 		b = appendProducer(b, message.ProducerID(m.Extra.TargetConsumer))
@@ -374,7 +374,7 @@ func (r *reader) numbers(m *message.Message, has func(uint64) bool) {
 func (r *reader) extra(m *message.Message, has func(uint64) bool) {
 	few := m.Extras()
 	if has(flagCluster) {
-		few.Cluster = r.path()
+		few.Cluster, few.Origin = message.CutOrigin(r.path())
 	}
 	if has(flagTarget) {
 		few.TargetConsumer = message.ConsumerID(r.producer())

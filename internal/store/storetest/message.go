@@ -52,6 +52,10 @@ func Message(r *rand.Rand, large bool) *message.Message {
 		extra.Blob = &message.Blob{URL: "http://x/", MIMEType: g.rarely("text/plain"),
 			DeletedByBroker: g.yes()}
 	}
+	if m.Priority == 0 && m.Persistent {
+		extra.Origin = &message.Origin{Destination: message.Destination{Kind: message.Topic, Name: "é"},
+			ClientID: m.CorrelationID, Subscription: m.Type, Moved: m.Compressed}
+	}
 	m.SetExtra(extra)
 	if large && r.IntN(4) == 0 {
 		m.Content = g.bytes(12000)
