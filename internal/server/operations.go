@@ -192,6 +192,9 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 		return out, message.Errorf(message.IllegalState, "unknown action %.40q", r.Action)
 	case r.Limit < 0:
 		return out, message.Errorf(message.IllegalState, "the limit must not be negative")
+	case r.Rate != 0 && (r.Action == operate.Delete || !operate.IsRate(r.Rate)):
+		return out, message.Errorf(message.IllegalState, "a rate is for a move, a copy or a retry, and"+
+			" must be from one message an hour to %d a second", operate.MaxRate)
 	}
 	if out, err = parseSelection(r.Queue, r.Selector, r.IDs, r.Shown); err != nil {
 		return out, err
@@ -199,6 +202,10 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	out.Action, out.Limit = action, r.Limit
 	out.IncludeDelivered = r.IncludeDelivered
 	out.Force = r.Force
+	out.DryRun = r.DryRun
+	if r.Rate > 0 {
+		out.Interval = time.Duration(float64(time.Second) / r.Rate)
+	}
 	if r.Action == operate.Move || r.Action == operate.Copy {
 		out.To, err = parseSingleName(r.To)
 	}

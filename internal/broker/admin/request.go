@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
@@ -51,6 +52,10 @@ type Request struct {
 	// Force makes Move send a message to a topic even if only a subscriber that is not known may
 	// select it, such as one that is two links away.
 	Force bool
+	// Interval is the time between two messages of a Move, a Copy or a Retry. 0 is none.
+	Interval time.Duration
+	// DryRun only counts what the action would do.
+	DryRun bool
 
 	By string
 	// Visit gets each message of the action List, and must not modify it. It returns false to end
@@ -123,6 +128,9 @@ type Result struct {
 // releases reports whether the request moves a queue's messages to that queue. It then selects only
 // those that a peer has forwarded, and they count as sent to this broker.
 func (r *Request) releases() bool { return r.Action == Move && r.To == r.Queue }
+
+// removes reports whether the request takes the selected messages out of their queue.
+func (r *Request) removes() bool { return r.Action != Copy && r.Action != List && !r.DryRun }
 
 // selectsAll reports whether the request is for the whole queue.
 func (r *Request) selectsAll() bool {

@@ -47,6 +47,7 @@ type Scan struct {
 	endRead  func()
 
 	transfer
+	pace
 }
 
 // Apply starts a request, and calls done when its effect is durable. After an error the result
@@ -117,7 +118,7 @@ func (s *Scan) run() {
 		case s.d.Gone || s.satisfied || s.failure != nil:
 			s.finish()
 			return
-		case s.mustWait():
+		case s.mustWait() || s.isAheadOfRate():
 			return
 		case s.endRead != nil && len(s.page) == 0:
 			s.leavePage()
@@ -187,8 +188,8 @@ func (s *Scan) visitStored(e *queue.Entry) bool {
 		return false
 	}
 	target, ok := s.admit(e)
-	removes := s.Action != Copy && s.Action != List
-	if !ok || removes && !q.TakeStored(e, s) {
+	removes := s.removes()
+	if !ok || (removes && !q.TakeStored(e, s)) {
 		return false
 	}
 	if removes {
@@ -218,23 +219,32 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 	case s.Action == Delete:
 		return nil, true
 	}
-	target = s.targetOf(e.Message)
-	return target, target != nil
+	return s.targetOf(e.Message)
 }
 
 var traceKinds = [...]trace.Kind{Delete: trace.Deleted, Move: trace.Moved, Copy: trace.Copied,
 	Retry: trace.Moved}
 
-// execute applies the action to an entry. The new message and the removal are one write group.
+// execute applies the action to an entry, unless this is a dry run, and counts the entry.
 func (s *Scan) execute(e *queue.Entry, target *dest.Destination) {
+	if !s.DryRun {
+		s.change(e, target)
+	}
+	s.out.Done++
+	s.satisfied = s.out.Done == s.Limit
+}
+
+// change writes the new message and the removal as one write group.
+func (s *Scan) change(e *queue.Entry, target *dest.Destination) {
 	defer s.a.journal.End(s.a.journal.Begin())
 	if t := s.a.rt.Trace; s.Action != List && t.Follows(e.Message) {
 		t.Finish(e.Message, trace.Step{Kind: traceKinds[s.Action], Dest: s.d.Name, Party: s.By})
 	}
 	if target != nil {
 		s.put(e, target)
+		s.countTowardsRate()
 	}
-	if s.Action != Copy && s.Action != List {
+	if s.removes() {
 		exit := traffic.Exit{How: traffic.Purged}
 		if target != nil {
 			exit = traffic.Exit{How: traffic.Moved, To: target.Name}
@@ -242,8 +252,6 @@ func (s *Scan) execute(e *queue.Entry, target *dest.Destination) {
 		s.d.CountDeparture(exit, 1)
 		s.d.Consume(e)
 	}
-	s.out.Done++
-	s.satisfied = s.out.Done == s.Limit
 }
 
 // read need not wait for pending deletions, because visitStored skips entries that were removed.
@@ -264,6 +272,7 @@ func (s *Scan) read(from, to uint64) {
 				return
 			}
 			s.endRead, s.allTaken, s.from, s.to = endRead, true, from, to
+			s.readAt = rt.Mono()
 			if len(page) > 0 && !s.d.Gone { // only an empty page means that nothing follows
 				s.to = uint64(page[len(page)-1].Next())
 				s.page = s.d.Entries(page)
@@ -282,7 +291,12 @@ func (s *Scan) leavePage() {
 	s.endRead = nil
 }
 
-func (s *Scan) summary() string { return s.Action.summary(s.out, s.To.String()) }
+func (s *Scan) summary() string {
+	if s.DryRun {
+		return "was not changed by this dry run"
+	}
+	return s.Action.summary(s.out, s.To.String())
+}
 
 func (s *Scan) finish() {
 	if s.failure != nil {
@@ -290,7 +304,7 @@ func (s *Scan) finish() {
 		s.end(text, message.Errorf(message.KindOf(s.failure), "%s %s", s.d.Name, text))
 		return
 	}
-	if s.Action == Delete && s.wholeQueue && !s.d.Gone {
+	if s.Action == Delete && s.wholeQueue && !s.DryRun && !s.d.Gone {
 		s.out.Done += s.d.DeleteDamaged()
 	}
 	s.end(s.summary(), nil)
@@ -307,6 +321,9 @@ func (s *Scan) end(text string, err error) {
 	e := event.Event{Dest: s.d.Name, By: s.By, Count: s.out.Done, Text: text}
 	report := func() { s.a.logWhenDurable(e, func() { s.done(s.out, err) }) }
 	switch {
+	case s.DryRun:
+		s.removeNewTopics()
+		s.done(s.out, err)
 	case s.Action == List:
 		s.done(s.out, err)
 	case s.Action == Delete:

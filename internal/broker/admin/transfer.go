@@ -28,15 +28,35 @@ type transfer struct {
 	waited        time.Duration // for space at last.Dest
 	// forwarded selects the messages that a neighbour's virtual destinations put into a queue.
 	forwarded []*selector.Selector
+	newTopics []*dest.Destination // those that a dry run has created
+}
+
+// get returns a target, which it creates if necessary. Only a topic that exists knows the
+// subscribers of wildcards, so even a dry run creates one.
+func (s *Scan) get(name message.Destination) *dest.Destination {
+	isNew := !s.a.dests.Exists(name)
+	d := s.a.dests.Get(name)
+	if isNew && s.DryRun {
+		s.newTopics = append(s.newTopics, d)
+	}
+	return d
+}
+
+func (s *Scan) removeNewTopics() {
+	for _, topic := range s.newTopics {
+		if !topic.Gone && topic.Counts.Enqueued == 0 {
+			_ = topic.Remove(false) // the error means that it is in use
+		}
+	}
 }
 
 // askNeighbours sets forwarded for a move to a topic, and then calls done.
 func (s *Scan) askNeighbours(done func()) {
-	if s.Action != Move || !s.To.IsTopic() || s.a.dests.Get(s.To).IsVirtual() {
+	if s.Action != Move || !s.To.IsTopic() || s.get(s.To).IsVirtual() {
 		done()
 		return
 	}
-	s.a.neighbours.AskAboutForwards(s.a.dests.Get(s.To), func(selectors []*selector.Selector) {
+	s.a.neighbours.AskAboutForwards(s.get(s.To), func(selectors []*selector.Selector) {
 		s.forwarded = selectors
 		done()
 	})
@@ -49,10 +69,11 @@ func (s *Scan) isWanted(d *dest.Destination, m *message.Message) bool {
 	return d.Selects(m, s.Force) || (slices.ContainsFunc(s.forwarded, matches) && d.DurableWants(m))
 }
 
-// targetOf returns the destination that a message goes to, or nil if it stays.
-func (s *Scan) targetOf(m *message.Message) *dest.Destination {
+// targetOf returns the destination that a message goes to, or false if the message stays. In a dry
+// run, a queue that does not exist is nil.
+func (s *Scan) targetOf(m *message.Message) (_ *dest.Destination, ok bool) {
 	if s.releases() {
-		return s.d
+		return s.d, true
 	}
 	to := s.To
 	if s.Action == Retry {
@@ -60,20 +81,23 @@ func (s *Scan) targetOf(m *message.Message) *dest.Destination {
 		to = m.OriginalDestination
 		if to.Kind != message.Queue || to.IsComposite() || to == s.Queue || dest.CheckName(to) != nil {
 			s.out.NotRetried++
-			return nil
+			return nil, false
 		}
 	}
-	d := s.a.dests.Get(to)
+	if s.DryRun && to.IsQueue() && !s.a.dests.Exists(to) {
+		return nil, true
+	}
+	d := s.get(to)
 	if !s.hasReceiver(d) {
 		s.failure = message.Errorf(message.IllegalState, "%s has no subscriber and would drop them", to)
-		return nil
+		return nil, false
 	}
 	isFiltered := d.IsVirtual() || d.Queue == nil
 	if s.Action != Copy && isFiltered && !s.isWanted(d, s.readdressed(m, to)) {
 		s.out.Rejected++
-		return nil
+		return nil, false
 	}
-	return d
+	return d, true
 }
 
 // hasReceiver reports whether a message that is sent to d can reach a queue or a subscriber.

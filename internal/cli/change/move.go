@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
@@ -24,20 +25,23 @@ type messageFlags struct {
 	IDs      []string `name:"id" sep:"none" placeholder:"ID" help:"@messagesID"`
 	Limit    *int64   `placeholder:"N" help:"At most this many messages, from the front of the queue."`
 	command.FilterFlags
+	command.PeriodFlags
+	DryRun bool `short:"n" help:"Change nothing, and say how many messages the command would take."`
 }
 
 func (f *messageFlags) given() bool {
-	return f.Selector != nil || f.IDs != nil || f.Limit != nil || f.Filters()
+	return f.Selector != nil || f.IDs != nil || f.Limit != nil || f.Filters() || f.HasPeriod() ||
+		f.DryRun
 }
 
 // request returns the request for an action on the selected messages of a queue.
-func (f *messageFlags) request(action operate.Action, queue string) (r operate.MessageRequest,
-	err error) {
+func (f *messageFlags) request(s *command.Streams, action operate.Action, queue string,
+) (r operate.MessageRequest, err error) {
 	name, err := command.ParseSingleName(queue)
 	if err != nil {
 		return r, err
 	}
-	r = operate.MessageRequest{Action: action, Queue: name.String(), IDs: f.IDs}
+	r = operate.MessageRequest{Action: action, Queue: name.String(), IDs: f.IDs, DryRun: f.DryRun}
 	if f.Limit != nil {
 		if r.Limit = *f.Limit; r.Limit < 1 {
 			return r, command.UsageError("--limit must be at least 1")
@@ -51,7 +55,10 @@ func (f *messageFlags) request(action operate.Action, queue string) (r operate.M
 			return r, command.UsageError("--selector is empty; leave it out to select all messages")
 		}
 	}
-	r.MessageFilter, err = f.Filter()
+	if r.MessageFilter, err = f.Filter(); err != nil {
+		return r, err
+	}
+	r.Selector, err = f.Narrow(r.Selector, time.Now(), s.Err)
 	return r, err
 }
 
@@ -59,13 +66,14 @@ func (f *messageFlags) request(action operate.Action, queue string) (r operate.M
 type transferArgs struct {
 	target.NetworkFlags
 	messageFlags
+	rateFlag
 	From string `arg:"" name:"queue" help:"The queue that has the messages."`
 	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME."`
 }
 
 func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action,
 	force bool) error {
-	r, err := c.request(action, c.ExistingName(ctx, c.From))
+	r, err := c.request(s, action, c.ExistingName(ctx, c.From))
 	if err != nil {
 		return err
 	}
@@ -75,6 +83,9 @@ func (c *transferArgs) run(ctx context.Context, s *command.Streams, action opera
 	}
 	r.To = to.String()
 	r.Force = force
+	if r.Rate, err = c.perSecond(); err != nil {
+		return err
+	}
 	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
 }
 
@@ -101,13 +112,17 @@ func (c *Copy) Run(ctx context.Context, s *command.Streams) error {
 type Retry struct {
 	target.NetworkFlags
 	messageFlags
+	rateFlag
 	Queue string `arg:"" help:"A dead letter queue, such as ActiveMQ.DLQ."`
 }
 
 // Run moves dead letters back.
 func (c *Retry) Run(ctx context.Context, s *command.Streams) error {
-	r, err := c.request(operate.Retry, c.ExistingName(ctx, c.Queue))
+	r, err := c.request(s, operate.Retry, c.ExistingName(ctx, c.Queue))
 	if err != nil {
+		return err
+	}
+	if r.Rate, err = c.perSecond(); err != nil {
 		return err
 	}
 	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
@@ -117,6 +132,7 @@ func (c *Retry) Run(ctx context.Context, s *command.Streams) error {
 func applyToMessages(ctx context.Context, s *command.Streams, which target.NetworkFlags,
 	force command.ForceFlag, r operate.MessageRequest,
 ) error {
+	force.Force = force.Force || r.DryRun
 	question := confirmation{force, string(r.Action) + " the selected messages of " + r.Queue, &r}
 	if which.AllBrokers {
 		entry, counted, err := selectNetwork(ctx, s, which.Flags, question, r.Queue)
@@ -201,7 +217,8 @@ var pastTense = map[operate.Action]string{operate.Delete: "deleted", operate.Mov
 
 func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	verb := pastTense[r.Action]
-	text := plural.Of(x.Done, "message") + " " + verb + command.TextIf(r.To != "", " to "+r.To)
+	text := plural.Of(x.Done, "message") + command.TextIf(r.DryRun, " would be") + " " + verb +
+		command.TextIf(r.To != "", " to "+r.To)
 	left := command.Notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt),
 		command.TextIf(x.NotRetried > 0,
 			fmt.Sprintf("%d that did not come from another queue (use hopwire move; a move to a topic"+

@@ -25,7 +25,7 @@ type Purge struct {
 func (c *Purge) Run(ctx context.Context, s *command.Streams) error {
 	c.Queue = c.ExistingName(ctx, c.Queue)
 	if c.given() {
-		r, err := c.request(operate.Delete, c.Queue)
+		r, err := c.request(s, operate.Delete, c.Queue)
 		if err != nil {
 			return err
 		}

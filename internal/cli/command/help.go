@@ -109,7 +109,12 @@ var flagHelp = map[string]string{
 	"filterGrep":  "Only the messages whose body contains this text. It is not a pattern.",
 	"filterGroup": "Only the dead letters of this group; hopwire dead-letters lists the ids.",
 
+	"periodSince": "Only the messages that have arrived, or become dead letters, since this time:" +
+		" 2h, 09:00, 'yesterday 14:30' or '2027-01-05 14:30'.",
+	"periodUntil": "Only those from before this time. A day without a time means its start.",
+
 	"messagesSelector": "Only the messages that match this JMS selector.",
+	"messagesRate":     "At most this many messages per second, or as in 600/min.",
 	"messagesID":       "Only the message with this id. Repeatable.",
 
 	"purgeDest": "One queue; wildcards are taken literally. With topic://NAME, only damaged" +

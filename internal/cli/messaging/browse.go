@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"hopwire/client"
@@ -40,6 +41,7 @@ type Browse struct {
 	Limit    uint     `placeholder:"N" help:"Stop after this many messages of each queue."`
 	Export   *string  `xor:"format" placeholder:"FILE" help:"@browseExport"`
 	command.FilterFlags
+	command.PeriodFlags
 	tlsFlags
 
 	search *browseSearch
@@ -62,6 +64,9 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 	}
 	queues, err := c.queues()
 	if err != nil {
+		return err
+	}
+	if c.Selector, err = c.Narrow(c.Selector, time.Now(), s.Err); err != nil {
 		return err
 	}
 	if c.search, err = c.newSearch(s.Err); err != nil {

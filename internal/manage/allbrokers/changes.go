@@ -196,8 +196,8 @@ func changeHolders[T any, P part[T]](ctx context.Context, q *queue, cutoffs PerB
 	return partsOf[T, P](answers), nil
 }
 
-// MessageRequest is an action on the messages of a queue on all brokers. Its Limit is for all
-// brokers together, which then act in the order of their names.
+// MessageRequest is an action on the messages of a queue on all brokers. Its Limit and its Rate
+// are for all brokers together, which then act in the order of their names.
 type MessageRequest struct {
 	operate.MessageRequest
 	// MaxSequences, from a SearchResult, leaves out the messages that have arrived since that search.
@@ -234,6 +234,10 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	if err != nil {
 		return nil, err
 	}
+	if request.Rate > 0 && selected.cutoffs == nil {
+		// A broker's turn may come hours later, when it has received messages from the other brokers.
+		selected.cutoffs, _ = q.cutoffs().parse("cutoffs") // they are well formed
+	}
 	sums := newTally((*operate.Applied).Add, progress)
 	applyOn := func(ctx context.Context, b *broker) (*AppliedPart, error) {
 		own := request.MessageRequest
@@ -245,7 +249,7 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	holders := selected.among(q.holders())
 	atOnce := max(len(holders), 1)
 	hasLimit := request.Limit > 0
-	if hasLimit {
+	if hasLimit || request.Rate > 0 {
 		atOnce = 1
 	}
 	for brokers := range slices.Chunk(holders, atOnce) {

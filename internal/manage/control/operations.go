@@ -122,13 +122,18 @@ func handleOperations(mux *http.ServeMux, subject operate.Subject) {
 		})
 	}
 	handle("POST /messages", serveApply)
-	handle("POST "+filteredPath, serveApply)
+	handle("POST /messages/filtered", serveApply) // for the commands of 0.9.0
+	handle("POST "+strictPath, serveApply)
 	handle("POST /backup", serveBackup)
 	mux.HandleFunc("GET /history", func(w http.ResponseWriter, r *http.Request) {
 		answer, err := askHistory(r.Context(), subject, r.URL.Query())
 		reply(w, answer, err)
 	})
 }
+
+// strictPath takes the requests with options that 0.9.0 lacks. At /messages, a broker of that
+// release would ignore them, and so would really purge a queue in a dry run.
+const strictPath = "/messages/strict"
 
 // applyLine is one line of the response to POST /messages. The last line has End set.
 type applyLine struct {
@@ -142,7 +147,9 @@ func serveApply(ops operate.Operations, w http.ResponseWriter, r *http.Request) 
 	// Only after the whole body has been read does the server notice that its client has gone.
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err == nil {
-		err = json.Unmarshal(body, &request)
+		fields := json.NewDecoder(bytes.NewReader(body))
+		fields.DisallowUnknownFields() // an option of a later release may restrict the action
+		err = fields.Decode(&request)
 	}
 	if err != nil {
 		reply(w, nil, message.Errorf(message.IllegalState, "invalid request: %w", err))
@@ -224,8 +231,8 @@ func (c *Client) Apply(ctx context.Context, r operate.MessageRequest,
 		return nil, err
 	}
 	path := "/messages"
-	if r.MessageFilter != (operate.MessageFilter{}) {
-		path = filteredPath
+	if r.DryRun || r.Rate != 0 {
+		path = strictPath
 	}
 	body, err := c.send(ctx, http.MethodPost, path, bytes.NewReader(request))
 	if err != nil {

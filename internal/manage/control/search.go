@@ -8,9 +8,6 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// filteredPath takes the requests that have a MessageFilter. The route /messages ignores it.
-const filteredPath = "/messages/filtered"
-
 func serveDeadLetters(ctx context.Context, ops operations, q url.Values) (any, error) {
 	return ops.Search(ctx, operate.SearchRequest{Queue: q.Get("queue")}, nil)
 }

@@ -186,6 +186,12 @@ const (
 // MaxMessageIDs limits MessageRequest.IDs.
 const MaxMessageIDs = 10_000
 
+// MaxRate is the highest MessageRequest.Rate.
+const MaxRate = 1_000_000
+
+// IsRate reports whether a number of messages per second is between one an hour and MaxRate.
+func IsRate(perSecond float64) bool { return 1.0/3600 <= perSecond && perSecond <= MaxRate }
+
 // MessageRequest applies an action to the messages of a queue that match all its conditions.
 type MessageRequest struct {
 	Action   Action   `json:"action"`
@@ -197,6 +203,10 @@ type MessageRequest struct {
 	// Force makes Move send messages to a topic even if no subscriber is known to select them,
 	// provided that a bridge leads to subscribers that may.
 	Force bool `json:"force,omitempty"`
+	// Rate limits Move, Copy and Retry to that many messages per second; 0 is no limit.
+	Rate float64 `json:"rate,omitempty"`
+	// DryRun changes nothing. The result counts what the action would do now.
+	DryRun bool `json:"dryRun,omitempty"`
 	MessageFilter
 	Shown
 	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers hold, as
