@@ -313,3 +313,30 @@ func TestAMoveToTheSameQueueReleasesOnlyForwardedMessages(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryReturnsADeadLetterToItsDurableSubscriberAlone(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	failing, other := h.subscribe("shop", "s", "P.>", nil), h.subscribe("bank", "s", "P.EU", nil)
+	gone := h.subscribe("gone", "s", "P.EU", nil)
+	h.publish("P.EU", 1, 1)
+	for _, r := range []*durableClient{failing, gone} {
+		r.ack(r.id, topicNamed("P.EU"), r.delivered[0], message.PoisonAck, message.TransactionID{})
+	}
+	other.ackAll()
+	gone.leave()
+	h.b.dests.FindDurable("gone", "s").Delete()
+	h.run()
+	h = h.crashAndRestart()
+	live := h.watch("live", topicNamed("P.EU"))
+	if got := h.apply(admin.Request{Action: admin.Retry, Queue: sharedDLQ}); got.Done != 1 ||
+		got.NotRetried != 1 {
+		t.Errorf("got %+v", got)
+	}
+	h = h.crashAndRestart()
+	h.wantQueueSize(sharedDLQ, 1)
+	failing, other = h.subscribe("shop", "s", "P.>", nil), h.subscribe("bank", "s", "P.EU", nil)
+	if len(failing.delivered) != 1 || len(other.delivered)+len(live.got) != 0 {
+		t.Errorf("the subscriber got %v, and the others %v and %v", failing.delivered, other.delivered,
+			live.got)
+	}
+}

@@ -27,6 +27,15 @@ func TestMessagesAreMovedCopiedAndRetried(t *testing.T) {
 	expect(t, exitDone, `: 0 messages retried; not retried: 35 that did not come from another queue`,
 		"retry", "Q")
 	expect(t, exitUsage, `nothing was changed`, "purge", "Q", "-s", "JMSPriority = 9")
+	expect(t, exitDone, `: 35 messages would be deleted\n`, "purge", "Q", "--dry-run")
+	expect(t, exitDone, `: 35 messages would be moved to queue://R\n`, "move", "Q", "R", "-n",
+		"--since=10 minutes ago")
+	expect(t, exitDone, `: 0 messages deleted\n`, "purge", "Q", "--until=1h", "-f")
+	expect(t, exitDone, `queue://Q: 0 messages`, "browse", at, "Q", "--count", "--until=yesterday")
+	expect(t, exitDone, `queue://Q: 35 messages`, "browse", at, "Q", "--count", "--since=yesterday")
+	expect(t, exitDone, `: 3 messages copied`, "copy", "Q", "SAMPLE2", "--limit=3", "--rate=6000/min")
+	expect(t, exitUsage, `--rate: "0" is not a rate`, "retry", "Q", "--rate=0")
+	expect(t, exitUsage, `--since: "" is not a time`, "purge", "Q", "--since=", "-f")
 	expect(t, exitDone, `: 5 messages deleted\n$`, "purge", "Q", "-s", "JMSPriority = 9", "-f")
 	expect(t, exitFailed, `no waiting message of queue://Q has that id`, "purge", "Q", "--id=", "-f")
 	expect(t, exitUsage, `--selector is empty`, "purge", "Q", "--selector= ", "-f")

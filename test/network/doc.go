@@ -193,6 +193,8 @@
 //	make a q.orders · delete a q.orders · pauseQueue a q.orders [off]
 //	transfer a q.orders topic://T [force]
 //	    Acts like hopwire move, and prints the result when the move has ended.
+//	retry a q.DLQ [every=100ms] [dryRun]
+//	    Acts like hopwire retry, and prints the result when the retry has ended.
 //	purge a q.orders
 //	    Acts like the purge of the queue's MBean, and prints the result.
 //	unsubscribe b as CB1 durable=name [tries]

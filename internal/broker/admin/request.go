@@ -22,7 +22,7 @@ const (
 	Delete Action = iota
 	Move          // to Request.To
 	Copy          // to Request.To
-	Retry         // move back to the queue that the message came from
+	Retry         // move back to the queue or the durable subscription that it came from
 	List          // only report it, even if somebody holds it
 )
 
@@ -119,7 +119,8 @@ type Result struct {
 	Examined int64
 	Done     int64 // deleted, moved, copied, retried or listed
 	Held
-	// NotRetried counts the messages that came from a topic, or from no other destination.
+	// NotRetried counts the messages that came from no other queue, and from no durable subscription
+	// that this broker still has.
 	NotRetried int64
 	// Rejected counts the messages that stay because no known selector at the target matches them.
 	Rejected int64

@@ -77,8 +77,11 @@ func (s *Scan) targetOf(m *message.Message) (_ *dest.Destination, ok bool) {
 	}
 	to := s.To
 	if s.Action == Retry {
+		to = RetryTarget(m)
+		if to.IsTopic() && s.subscriptionOf(m) != nil {
+			return s.get(to), true
+		}
 		// Publishing to a topic again would also reach the subscribers that have had the message.
-		to = m.OriginalDestination
 		if to.Kind != message.Queue || to.IsComposite() || to == s.Queue || dest.CheckName(to) != nil {
 			s.out.NotRetried++
 			return nil, false
@@ -100,6 +103,32 @@ func (s *Scan) targetOf(m *message.Message) (_ *dest.Destination, ok bool) {
 	return d, true
 }
 
+// RetryTarget returns the destination that Retry returns a message to. It may be zero.
+func RetryTarget(m *message.Message) message.Destination {
+	if o := m.Origin(); o != nil {
+		return o.Destination
+	}
+	return m.OriginalDestination
+}
+
+// subscriptionOf returns the link between a dead letter's topic and the client's durable
+// subscription in which it has failed. It returns nil if that subscription would not take it now.
+func (s *Scan) subscriptionOf(m *message.Message) *dest.Binding {
+	o := m.Origin()
+	if o == nil {
+		return nil
+	}
+	sub := s.a.dests.FindDurable(o.ClientID, o.Subscription)
+	if sub == nil || sub.Metadata.Peer != "" || sub.Frozen {
+		return nil
+	}
+	h := sub.BindingOf(s.get(o.Destination))
+	if h == nil || sub.Refuses(s.readdressed(m, o.Destination)) != "" {
+		return nil
+	}
+	return h
+}
+
 // hasReceiver reports whether a message that is sent to d can reach a queue or a subscriber.
 func (s *Scan) hasReceiver(d *dest.Destination) bool {
 	if !d.IsVirtual() {
@@ -119,13 +148,16 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 	if s.Action != Copy {
 		sender, _ = e.Arrival.(journal.Waiter)
 	}
-	if s.releases() { // The queue's mirror or composite has made its copies already.
+	switch {
+	case s.releases(): // The queue's mirror or composite has made its copies already.
 		m.OriginalDestination = e.Message.OriginalDestination
 		m.SetOrigin(e.Message.Origin())
 		m.RedeliveryCounter = e.RedeliveryCount()
 		s.a.dests.MarkCopied(m)
 		to.Put(m, sender)
-	} else {
+	case s.Action == Retry && to.Name.IsTopic():
+		(&dest.Deposit{Message: m, Waiter: sender}).Add(s.subscriptionOf(e.Message))
+	default:
 		s.a.dests.Resolve(m, s.a.journal.NextID(), func(t dest.Target) { t.Dest.Put(t.Message, sender) })
 	}
 	s.unsyncedBytes += m.Size()

@@ -180,7 +180,7 @@ const (
 	Delete Action = "delete"
 	Move   Action = "move"
 	Copy   Action = "copy"
-	Retry  Action = "retry" // move each message back to the queue that it came from
+	Retry  Action = "retry" // move each message back to its queue or durable subscription
 )
 
 // MaxMessageIDs limits MessageRequest.IDs.
@@ -223,7 +223,7 @@ type Applied struct {
 	InFlight   int64 `json:"inFlight"`
 	Transacted int64 `json:"transacted"`
 	InDoubt    int64 `json:"inDoubt"`
-	NotRetried int64 `json:"notRetried"` // they came from a topic, or from no other destination
+	NotRetried int64 `json:"notRetried"` // from no other queue and no durable subscription
 	// Rejected counts those that no selector at the target matches.
 	Rejected int64 `json:"rejected,omitempty"`
 	// Unreadable counts the bodies that could not be searched; see SearchResult.

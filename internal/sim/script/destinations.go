@@ -51,6 +51,16 @@ func (s *Script) transfer(l line, n *sim.Node) error {
 	return nil
 }
 
+// retry returns a queue's dead letters, as hopwire retry does.
+func (s *Script) retry(l line, n *sim.Node) error {
+	request := admin.Request{Action: admin.Retry, Queue: destination(l.word(1)),
+		Interval: l.time("every", 0), DryRun: l.has("dryRun")}
+	s.apply(n, request, func(r admin.Result) {
+		s.printf("retried %d, left %d", r.Done, r.NotRetried)
+	})
+	return nil
+}
+
 // purge deletes a queue's messages as the queue's MBean does, including those that consumers hold.
 func (s *Script) purge(l line, n *sim.Node) error {
 	request := admin.Request{Action: admin.Delete, Queue: destination(l.word(1)),

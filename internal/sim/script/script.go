@@ -106,6 +106,7 @@ var verbs = map[string]func(*Script, line) error{
 	"tailed":          (*Script).tailed,
 	"temps":           (*Script).temps,
 	"trace":           onRunning((*Script).trace),
+	"retry":           onRunning((*Script).retry),
 	"transfer":        onRunning((*Script).transfer),
 	"unique":          (*Script).unique,
 	"unlink":          (*Script).unlink,
