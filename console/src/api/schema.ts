@@ -540,6 +540,7 @@ export interface AllMessageRequest {
   action: string;
   cutoff?: string;
   cutoffs?: string[];
+  dryRun?: boolean;
   entries?: string[];
   force?: boolean;
   grep?: string;
@@ -550,6 +551,7 @@ export interface AllMessageRequest {
   maxSequence?: number;
   maxSequences?: string[];
   queue: string;
+  rate?: number;
   selector?: string;
   to?: string;
 }
@@ -1460,6 +1462,7 @@ export interface MessagePage {
 export interface MessageRequest {
   action: string;
   cutoff?: string;
+  dryRun?: boolean;
   entries?: string[];
   force?: boolean;
   grep?: string;
@@ -1469,6 +1472,7 @@ export interface MessageRequest {
   limit?: number;
   maxSequence?: number;
   queue: string;
+  rate?: number;
   selector?: string;
   to?: string;
 }
