@@ -64,6 +64,30 @@ export function exactSteps(where, address, other = "") {
       { address, failures: /(404|409|422).*(exact|destinations\/delete)/ },
     );
 
+  ownStep("a period selects messages, a dry run changes none, and a rate is kept", async (page) => {
+    const dialog = page.getByRole("dialog");
+    const longAgo = { since: "2001-01-01T00:00", until: "2002-01-01T00:00" };
+    await send(page, 1, 4);
+    await visit(page, "queue", { name, ...longAgo });
+    await see(page, "No matching messages");
+    await page.getByLabel("Until").fill("2101-01-01T00:00");
+    await page.getByLabel("Selector").fill("n > 1 -- not the first");
+    await page.keyboard.press("Enter");
+    await see(page, "3 found");
+    await press(page, "Move");
+    await see(dialog, "Time: since 2001-01-01 00:00 and before 2101-01-01 00:00");
+    await dialog.getByLabel("To queue").fill("slow");
+    await press(dialog, "Dry run");
+    await see(dialog, "Dry run: 3 messages would be moved.");
+    assert.equal(await texts(page), "m1 m2 m3 m4");
+    await dialog.getByLabel("Messages per second").fill("4");
+    await confirm(page, "Move", "Moved 3 messages.");
+    const { items } = await api(page, "messages?queue=slow");
+    assert.ok(items[2].arrivedMs - items[0].arrivedMs >= 450, "the move has ignored its rate");
+    await visit(page, "queues");
+    await post(page, "all/destinations/delete", { name: "slow" });
+  });
+
   ownStep("a ticked or opened message stands for no other with its id", async (page) => {
     await send(page, 1, 1, { destination: "original" });
     const copy = { action: "copy", queue: "original", to: queue };

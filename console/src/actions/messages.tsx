@@ -1,18 +1,22 @@
 // The dialogs that move, copy, retry and delete messages.
 
 import { apply, asApiError, messagesUrl } from "../api/client";
-import { gapsOf, isPartial, PartlyDone, reportOf } from "../api/coverage";
+import { type Coverage, gapsOf, isPartial, PartlyDone, reportOf } from "../api/coverage";
 import { useQuery } from "../api/query";
 import type { Applied } from "../api/schema";
 import { count, plural, shortName } from "../format";
 import { Action, Name } from "../ui/basics";
-import { ask, Field, type Job } from "../ui/dialog";
+import { ask, Field, type Job, NumberField } from "../ui/dialog";
 import { Missed, onReached, type Scope } from "./scope";
 
 const verbs = {
   move: { label: "Move", done: "Moved", effect: "Each message is moved atomically." },
   copy: { label: "Copy", done: "Copied", effect: "The originals stay in this queue." },
-  retry: { label: "Retry", done: "Retried", effect: "Each goes back to its original queue." },
+  retry: {
+    label: "Retry",
+    done: "Retried",
+    effect: "Each goes back to its queue or durable subscription.",
+  },
   delete: { label: "Delete", done: "Deleted", effect: "This cannot be undone." },
 };
 
@@ -28,7 +32,7 @@ function skipped(result: Applied): string {
     "in flight to a consumer": result.inFlight,
     "in a transaction": result.transacted,
     "in doubt at a peer": result.inDoubt,
-    "without an original queue": result.notRetried,
+    "without an original queue or subscription": result.notRetried,
     "that no selector at the target matches": result.rejected,
     "whose body cannot be searched": result.unreadable,
   }).flatMap(([why, n]) => (n ? [`${count(n)} ${why}`] : []));
@@ -49,26 +53,49 @@ function TargetField() {
   );
 }
 
+const rateField = (
+  <NumberField
+    label="Messages per second"
+    name="rate"
+    placeholder="No limit"
+    min={0.001}
+    step="any"
+  />
+);
+
 /** noneDone is the error of an action that has changed nothing, which must not look successful. */
 const noneDone = (done: string, result: Applied) =>
   new Error(
     `No message was ${done.toLowerCase()}.${skipped(result) || " The messages have left the queue."}`,
   );
 
-function applyInJob(action: Verb, scope: Scope, { field, progress, signal }: Job) {
+function applyInJob(action: Verb, scope: Scope, { field, progress, signal }: Job, dryRun?: true) {
   const report = (sofar: Applied) =>
     progress(
       sofar.examined / Math.max(sofar.total, 1),
       `${count(sofar.examined)} of ${count(sofar.total)} examined, ${count(sofar.done)} done`,
     );
   progress(0, "Starting");
-  const request = { action, ...scope.conditions, to: field("to") || undefined };
-  return apply(request, scope.broker, report, signal);
+  // A broker of 0.9.0 refuses the options that it does not know, so unused ones are left out.
+  const options = {
+    to: field("to") || undefined,
+    rate: Number(field("rate")) || undefined,
+    dryRun,
+  };
+  return apply({ action, ...scope.conditions, ...options }, scope.broker, report, signal);
+}
+
+/** forecastOf reports a dry run. */
+function forecastOf(done: string, results: (Applied & Coverage)[]): string {
+  const sum = results.reduce(addApplied);
+  const effect = `${plural(sum.done, "message")} would be ${done.toLowerCase()}.`;
+  return [`Dry run: ${effect}${skipped(sum)}`, ...new Set(results.flatMap(gapsOf))].join(" ");
 }
 
 export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) => void) {
   const { label, done, effect } = verbs[action];
-  const { queue, selector, grep } = scope.conditions;
+  const { queue, grep } = scope.conditions;
+  const { selector, period } = scope.typed ?? {};
   ask({
     title: `${label} ${describe(scope)} of ${shortName(queue)}${onReached(scope)}?`,
     confirm: label,
@@ -80,6 +107,7 @@ export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) =>
             Selector: <Name mono text={selector} />
           </p>
         )}
+        {period && <p>Time: {period}</p>}
         {grep && (
           <p>
             Body contains: <Name mono text={grep} />
@@ -93,8 +121,10 @@ export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) =>
         <p>{effect} Messages that arrive later stay in the queue.</p>
         <Missed of={scope} />
         {(action === "move" || action === "copy") && <TargetField />}
+        {action !== "delete" && scope.count > 1 && rateField}
       </>
     ),
+    dryRun: async (job) => forecastOf(done, [await applyInJob(action, scope, job, true)]),
     async run(job) {
       const result = await applyInJob(action, scope, job);
       if (result.done > 0) after?.(action);
@@ -116,8 +146,14 @@ export function askToRetryAll(scopes: Scope[], broker: string) {
       <>
         <p>{verbs.retry.effect}</p>
         <Missed of={reach} />
+        {rateField}
       </>
     ),
+    async dryRun(job) {
+      const results = [];
+      for (const scope of scopes) results.push(await applyInJob("retry", scope, job, true));
+      return forecastOf(verbs.retry.done, results);
+    },
     async run(job) {
       const results: Applied[] = [];
       const gaps = new Set<string>();

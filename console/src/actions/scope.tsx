@@ -9,7 +9,7 @@ import { Notice } from "../ui/basics";
 import { onBrokers, remote } from "../view";
 
 /** Conditions select the messages of a queue that meet all of them. */
-export type Conditions = Omit<ApplyRequest, "action" | "to" | "limit">;
+export type Conditions = Omit<ApplyRequest, "action" | "to" | "limit" | "rate" | "dryRun">;
 
 export interface Scope {
   conditions: Conditions;
@@ -18,6 +18,8 @@ export interface Scope {
   count: number;
   /** isWholeQueue means that the cutoff is the only condition. */
   isWholeQueue?: boolean;
+  /** typed has the two parts of the conditions' selector, as the operator has entered them. */
+  typed?: { selector?: string; period: string };
   /** about describes a group of dead letters. */
   about?: string;
   /** With allBrokers, reached names the brokers that are counted, and missed the others. */

@@ -13,6 +13,7 @@ import { useSearch } from "../api/search";
 import { bytes, count, dateTime, isDeadLetterQueue, printable, words } from "../format";
 import { href, param, setParams } from "../route";
 import { Badge, Button, Empty, Loaded, Name } from "../ui/basics";
+import { describePeriod, PeriodFields, withPeriod } from "../ui/period";
 import { type Column, pageOf, Pager, paging, SearchField, Table } from "../ui/table";
 import { Incomplete, withBroker } from "../ui/view";
 import { showsAll, view } from "../view";
@@ -132,6 +133,7 @@ function Conditions({ onType }: { onType: (typed: Typed) => void }) {
         onEnter
         onType={(selector) => onType({ selector })}
       />
+      <PeriodFields />
       {param("group") && (
         <Button icon="close" onClick={() => setParams({ group: "", offset: 0 })}>
           One group
@@ -163,7 +165,7 @@ function newGaps(of: Coverage | undefined, named: Coverage): Coverage | undefine
 
 export function Browser({ queue, coverage }: { queue: string; coverage: Coverage }) {
   const given = (name: string) => param(name) || undefined;
-  const [selector, grep, group] = [given("selector"), given("grep"), given("group")];
+  const [selector, grep, group] = [withPeriod(given("selector")), given("grep"), given("group")];
   const filter = {
     queue,
     selector,
@@ -204,7 +206,8 @@ export function Browser({ queue, coverage }: { queue: string; coverage: Coverage
     scope = rowsScope(queue, broker, ticked);
     label = `${count(ticked.length)} selected`;
   } else if (found) {
-    scope = searchScope(filter, broker, found);
+    const entered = { selector: given("selector"), period: describePeriod() };
+    scope = { ...searchScope(filter, broker, found), typed: entered };
     label = `${count(found.matched)} found`;
   } else if (!filters && page.data) {
     scope = { ...countedScope({ queue }, broker, page.data.total, page.data), isWholeQueue: true };

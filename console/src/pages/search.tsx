@@ -65,8 +65,7 @@ function groupColumns(queue: string, broker: string, found: Found): Column<DeadL
       ) : (
         <Button onClick={() => setParams({ group: row.id, offset: 0 })}>Show</Button>
       )}
-      {/* A topic's dead letters cannot be retried: every subscriber would get them again. */}
-      {row.origin.startsWith("queue://") && <Action onClick={() => retry(row)}>Retry</Action>}
+      {row.origin && <Action onClick={() => retry(row)}>Retry</Action>}
     </>
   );
   return [

@@ -29,6 +29,8 @@ interface Question {
   stopped?: string;
   /** run does the action, and returns the line that reports it. */
   run: (job: Job) => Promise<string>;
+  /** dryRun changes nothing, and returns the line that says what run would do. */
+  dryRun?: (job: Job) => Promise<string>;
 }
 
 const question = signal<Question>();
@@ -95,26 +97,37 @@ function unfoldLogin(dialog: HTMLDialogElement | null) {
   fields.querySelector("input")?.focus();
 }
 
-function Dialog({ title, body, confirm, danger, stopped, run }: Question) {
+function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [running, setRunning] = useState<AbortController>();
   const [progress, setProgress] = useState<{ fraction: number; text: string }>();
   const [error, setError] = useState("");
+  const [forecast, setForecast] = useState("");
   useEffect(() => dialog.current?.showModal(), []);
 
-  async function submit(form: FormData) {
+  async function runAndClose(job: Job) {
+    toast("good", await run(job));
+    dialog.current?.close();
+  }
+
+  function tryOut() {
+    const form = dialog.current?.querySelector("form");
+    if (!dryRun || running || !form?.reportValidity()) return;
+    void submit(new FormData(form), async (job) => setForecast(await dryRun(job)));
+  }
+
+  async function submit(form: FormData, work: (job: Job) => Promise<void>) {
     const stop = new AbortController();
     setRunning(stop);
     setError("");
+    setForecast("");
     try {
-      const report = await run({
+      await work({
         form,
         field: (name) => String(form.get(name) ?? ""),
         signal: stop.signal,
         progress: (fraction, text) => setProgress({ fraction, text }),
       });
-      toast("good", report);
-      dialog.current?.close();
     } catch (cause) {
       if (cause instanceof PartlyDone) {
         dialog.current?.close();
@@ -144,12 +157,13 @@ function Dialog({ title, body, confirm, danger, stopped, run }: Question) {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (!running) void submit(new FormData(event.currentTarget));
+          if (!running) void submit(new FormData(event.currentTarget), runAndClose);
         }}
       >
         <h2 id="dialog-title">{printable(title)}</h2>
         {body}
         {error && <Notice tone="bad">{error}</Notice>}
+        {forecast && <Notice tone="good">{printable(forecast)}</Notice>}
         {progress && (
           <label class="field">
             {progress.text}
@@ -158,6 +172,7 @@ function Dialog({ title, body, confirm, danger, stopped, run }: Question) {
         )}
         <footer>
           <Button onClick={() => dialog.current?.close()}>{running ? "Stop" : "Cancel"}</Button>
+          {dryRun && <Button onClick={tryOut}>Dry run</Button>}
           <button class={`button primary ${danger ? "danger" : ""}`} aria-disabled={!!running}>
             {confirm}
           </button>
@@ -200,7 +215,10 @@ export function Field({ label, ...input }: FieldProps & { list?: string }) {
   );
 }
 
-export function NumberField({ label, ...input }: FieldProps & { min: number; max?: number }) {
+export function NumberField({
+  label,
+  ...input
+}: FieldProps & { min: number; max?: number; step?: "any" }) {
   return (
     <label class="field">
       {label}
