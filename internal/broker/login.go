@@ -32,8 +32,8 @@ type logins struct {
 	arrived       uint64 // logins since the start
 	// delayedRetries counts the failover clients that refuseAtLimit keeps waiting.
 	delayedRetries int
-	// operators has a client id for each secret of AdmitOperator.
-	operators map[string]string
+	// operators has a login for each secret of AdmitOperator.
+	operators map[string]operatorLogin
 }
 
 // LogsInByCertificate reports whether the client's certificate, and not its password, identifies

@@ -50,8 +50,9 @@ func (c *Connection) authenticate(info *message.ConnectionInfo, finish loginResu
 		finish = c.requirePassword(finish)
 	}
 	check := c.checkOf(info)
-	if err := c.checkLogin(info); err != nil || l.authenticator == nil || c.isOperator(info) {
-		finish(info, message.Principal{User: info.UserName}, err)
+	operator, isOperator := c.operatorOf(info)
+	if err := c.checkLogin(info); err != nil || l.authenticator == nil || isOperator {
+		finish(info, *cmp.Or(operator, &message.Principal{User: info.UserName}), err)
 		return
 	}
 	apply := func(v verdict) {

@@ -58,7 +58,8 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 		cn.Info.ClientIP = cn.Remote.Address
 	}
 	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
-	if !c.isOperator(info) { // an operator has nil, which permits everything
+	// An administrator has nil, which permits everything.
+	if operator, isOperator := c.operatorOf(info); !isOperator || operator != nil {
 		cn.Permissions = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
 	}
 	b.conns.Add(cn)

@@ -123,8 +123,13 @@ func (m *Map) Groups(perm access.Permission, d message.Destination) (out []strin
 }
 
 // Readable implements broker.Authorizer.
-func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
-	if m.Default != nil && m.Default.grant(p, access.Read) {
+func (m *Map) Readable(p *message.Principal) []message.Destination {
+	return m.Granted(p, access.Read)
+}
+
+// Granted is like Readable for any permission.
+func (m *Map) Granted(p *message.Principal, perm access.Permission) (out []message.Destination) {
+	if m.Default != nil && m.Default.grant(p, perm) {
 		return []message.Destination{{Kind: message.Topic, Name: ">"}}
 	}
 	for i := range m.Entries {
@@ -132,7 +137,7 @@ func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
 		if e.Literal && strings.ContainsAny(e.Destination.Name, "*>,") {
 			continue // the caller would take it for a pattern
 		}
-		if e.grant(p, access.Read) {
+		if e.grant(p, perm) {
 			for _, d := range e.destinationsFor(p) {
 				out = append(out, d.Split()...)
 			}

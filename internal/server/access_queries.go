@@ -72,7 +72,7 @@ func (b *Broker) Users(ctx context.Context) (*operate.Users, error) {
 	if b.http != nil {
 		login := b.http.options.Login
 		first := len(all.Items)
-		for _, roster := range httpRosters(login) {
+		for _, roster := range httpRosters(login, demandsLogins(b.config)) {
 			addRoster(all, operate.ForHTTP, roster)
 		}
 		for i := first; i < len(all.Items); i++ {
@@ -108,7 +108,11 @@ func (ids *identities) rosters() []security.Roster {
 }
 
 // httpRosters returns the users of the HTTP port. login is nil if the port asks for none.
-func httpRosters(login *web.Login) []security.Roster {
+func httpRosters(login *web.Login, takesBrokerUsers bool) []security.Roster {
+	if login == nil && takesBrokerUsers {
+		return []security.Roster{{Source: "the clients' users",
+			Unlisted: "without one of their logins, the port shows no message and changes nothing"}}
+	}
 	if login == nil {
 		return []security.Roster{{Source: "no login",
 			Unlisted: "every user of the broker's machine is an administrator"}}
@@ -139,12 +143,16 @@ func setHTTPRole(u *operate.User, login *web.Login) {
 	switch {
 	case has(login.Admins):
 		u.HTTPRole = operate.HTTPAdmin
+	case has([]string{web.MonitorRole}):
+		u.HTTPRole = operate.HTTPMonitor
+	case has([]string{web.OperatorRole}):
+		u.HTTPRole = operate.HTTPOperator
 	case has(login.Readers):
 		u.HTTPRole = operate.HTTPReadOnly
 	default:
 		u.HTTPRole = operate.HTTPNone
 	}
-	u.Groups = slices.DeleteFunc(u.Groups, func(group string) bool {
-		return !slices.Contains(login.Admins, group) && !slices.Contains(login.Readers, group)
-	})
+	known := slices.Concat(login.Admins, login.Readers, []string{web.OperatorRole, web.MonitorRole})
+	u.Groups = slices.DeleteFunc(u.Groups,
+		func(group string) bool { return !slices.Contains(known, group) })
 }

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/guard"
 	"hopwire/internal/manage/operate"
 )
 
@@ -76,7 +77,7 @@ func (mg *management) Purge(ctx context.Context, queue, cutoff string) (*manage.
 		return nil, err
 	}
 	p, err := changeOnLoop(ctx, mg.b, func(by string, done func(admin.Purged, error)) {
-		mg.b.core.PurgeUpTo(r.Queue, r.Cutoff, by, done)
+		mg.b.core.PurgeUpTo(r.Queue, r.Cutoff, guard.PermitOf(ctx), by, done)
 	})
 	if err != nil {
 		return nil, err

@@ -59,15 +59,7 @@ func (mg *management) Attention(ctx context.Context, q operate.AttentionQuery,
 		return nil, err
 	}
 	local := &operate.NetworkAttention{Attention: *own, Brokers: []string{mg.b.config.Name}}
-	// One broker can only guess why a queue has no consumer, so such a queue keeps its own line.
-	apart := *local
-	apart.Findings = slices.Clone(local.Findings)
-	for i := range apart.Findings {
-		if f := &apart.Findings[i]; f.Unconsumed {
-			f.WaitsFor = operate.Wait{}
-		}
-	}
-	local.ByCause = operate.MergeByCause(&apart, false)
+	local.MergeCauses(true)
 	return local, nil
 }
 
@@ -102,7 +94,7 @@ func (mg *management) networkAttention(ctx context.Context,
 		}
 	}
 	all.Cut(operate.MaxFindings)
-	all.ByCause = operate.MergeByCause(all, len(all.Brokers) > 1)
+	all.MergeCauses(false)
 	return all, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/manage/guard"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/store"
 )
@@ -82,12 +83,16 @@ func (mg *management) nameBrokers(m *message.Message, names map[message.BrokerID
 // has.
 func (mg *management) list(ctx context.Context, r operate.BrowseRequest, request admin.Request,
 ) (total int64, err error) {
-	visit := func(m *message.Message) int64 {
-		if m == nil {
-			return 0
+	visit := func(m *message.Message) (int64, error) {
+		switch permit := guard.PermitOf(ctx); {
+		case m == nil:
+			return 0, nil
+		case permit != nil && !permit.Covers(m.BelongsTo(m.Destination)):
+			return 0, message.Errorf(message.Denied, "this login lacks a permission on %.200s",
+				m.BelongsTo(m.Destination))
 		}
 		request.Visit(admin.Listed{Message: m, Redelivery: m.RedeliveryCounter})
-		return 1
+		return 1, nil
 	}
 	switch {
 	case r.RetainedOf != "":
@@ -96,7 +101,7 @@ func (mg *management) list(ctx context.Context, r operate.BrowseRequest, request
 			return 0, err
 		}
 		return askLoop(ctx, mg.b, func(done func(int64, error)) {
-			mg.b.core.Retained(topic, func(m *message.Message) { done(visit(m), nil) })
+			mg.b.core.Retained(topic, func(m *message.Message) { done(visit(m)) })
 		})
 	case r.Job != "":
 		return askLoop(ctx, mg.b, func(done func(int64, error)) {
@@ -106,7 +111,7 @@ func (mg *management) list(ctx context.Context, r operate.BrowseRequest, request
 					done(0, err)
 					return
 				}
-				done(visit(job.Message), nil)
+				done(visit(job.Message))
 			})
 		})
 	}

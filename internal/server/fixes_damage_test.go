@@ -87,7 +87,7 @@ func (s *scene) longHeader() {
 	k := b.consume("Q")
 	id := a.send(operate.SendRequest{Destination: "Q", CorrelationID: strings.Repeat("c", 40_000)})
 	s.advised(a)
-	a.shows(id, func(context.Context) (any, error) { return a.Events(0), nil })
+	a.shows(id, func(ctx context.Context) (any, error) { return a.Events(ctx, 0) })
 	done, err := a.Apply(manage.WithOperator(s.t.Context(), "alice"),
 		operate.MessageRequest{Action: operate.Delete, Queue: "Q", IDs: []string{id}}, nil)
 	if err != nil || done.Done != 1 {

@@ -102,6 +102,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	var ctx context.Context
 	ctx, h.cancel = context.WithCancel(context.Background())
 	h.options.Login = webLogin(ctx, plan, o)
+	h.options.Protection = s.protection(ctx)
 	// The master may have the port as well as the store. takeOver tries again. Whether a database
 	// has a master is not known yet.
 	if err := h.listen(waiting); err != nil && o.Address != "" && s.Database() == "" && !s.InUse() {

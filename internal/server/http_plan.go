@@ -120,9 +120,10 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 		warnings = append(warnings, fmt.Sprintf("%s: the web server has no login, so it listens on %s"+
 			" only; add --http-users FILE to serve other machines", plan.Pos, loopback))
 	}
-	if !plan.HasLogin() && s.config.Broker().Authenticates() {
-		warnings = append(warnings, "clients must log in, but the HTTP port has no login, so any user of"+
-			" this machine can read and delete messages; add --http-users FILE")
+	if !plan.HasLogin() && demandsLogins(s.config.Broker()) && len(o.Hosts) > 0 {
+		warnings = append(warnings, "clients must log in, but the HTTP port has no users and trusts the"+
+			" proxy of --http-host, so any user of this machine can read and delete messages; add"+
+			" --http-users FILE")
 	}
 	plan.Ports = plan.ServedPorts()
 	for i := range plan.Ports {

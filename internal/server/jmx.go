@@ -97,6 +97,7 @@ func (s *Setup) newJMXPort(plan *jmxPlan, log *slog.Logger) *jmxPort {
 	}
 	var ctx context.Context
 	ctx, j.cancel = context.WithCancel(context.Background())
+	j.options.Protection = s.protection(ctx)
 	if plan.files != nil {
 		j.options.ReadersCannotInvoke = true
 		j.options.Login = &web.Login{Users: plan.files, Admins: []string{jmxremote.ReadWrite},

@@ -45,7 +45,9 @@ func (m controlSubject) CreateDurable(ctx context.Context, clientID, name, topic
 ) error {
 	secret := rand.Text()
 	withdraw, err := changeOnLoop(context.WithoutCancel(ctx), m.Broker,
-		func(_ string, done func(func(), error)) { done(m.core.AdmitOperator(clientID, secret), nil) })
+		func(_ string, done func(func(), error)) {
+			done(m.core.AdmitOperator(clientID, secret, nil), nil)
+		})
 	if err != nil {
 		return err
 	}

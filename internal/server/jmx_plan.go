@@ -218,10 +218,6 @@ func (s *Setup) checkJMX() (warnings []string, err error) {
 	for _, a := range more {
 		warnings = append(warnings, a.String())
 	}
-	if !plan.hasLogin() && !plan.port.TLS.NeedClientAuth && s.config.Broker().Authenticates() {
-		warnings = append(warnings, "clients must log in, but the JMX port has no login, so any user of"+
-			" this machine can read and delete messages; add --jmx-password-file FILE")
-	}
 	return warnings, nil
 }
 

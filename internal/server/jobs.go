@@ -55,9 +55,10 @@ func describeJob(j *store.Job) operate.Job {
 		}
 		return ""
 	}
+	delay := property(ingress.DelayProperty)
 	return operate.Job{ID: scheduler.JobID(j), MessageID: j.Message.ID.String(),
 		Destination: j.Message.Destination.String(), DueMs: j.Due, Fired: j.Fired,
 		Redelivery: j.Kind == store.JobRedelivery, Cron: property(ingress.CronProperty),
-		Period: property(ingress.PeriodProperty), Delay: property(ingress.DelayProperty),
+		Period: property(ingress.PeriodProperty), Delay: delay, IsDelayed: delay != "" && delay != "0",
 		Repeat: property(ingress.RepeatProperty), ArrivedMs: j.Message.BrokerInTime}
 }

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hopwire/internal/base/rungroup"
@@ -31,6 +32,8 @@ type identities struct {
 	jaas   *jaas.Authenticator
 	perms  *security.Map     // nil without an authorizationPlugin; belongs to the loop
 	ldap   *ldap.Permissions // nil unless the permissions are in a directory
+	// inForce is perms, for other goroutines.
+	inForce atomic.Pointer[security.Map]
 }
 
 // setUpLogins creates the authenticator and the authorizer.
@@ -58,6 +61,7 @@ func (b *Broker) setUpLogins(o *broker.Options) (err error) {
 			ids.perms, o.Authenticator = ids.ldap.First(ctx, b.log), ids.ldap.Guard(o.Authenticator)
 		}
 		o.Authorizer = ids.perms
+		ids.inForce.Store(ids.perms)
 	}
 	return nil
 }
@@ -184,6 +188,7 @@ func (b *Broker) reloadPermissions(now *config.Broker) error {
 // replacePermissions runs on the loop. narrowed says that a user may have lost a read permission.
 func (b *Broker) replacePermissions(perms *security.Map, narrowed bool, by string) {
 	b.identities.perms = perms
+	b.identities.inForce.Store(perms)
 	b.core.ReplaceAuthorizer(perms, narrowed)
 	b.events.Broker(event.Event{Kind: event.AdminAction, By: by, Text: "permissions changed"})
 	if narrowed {

@@ -11,15 +11,13 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/guard"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/search"
 )
 
 // progressInterval is how often Apply reports its progress.
 const progressInterval = 200 * time.Millisecond
-
-// Operations implements operate.Subject.
-func (m controlSubject) Operations() (operate.Operations, error) { return m, nil }
 
 // Clients implements operate.Operations.
 func (mg *management) Clients(ctx context.Context) (*operate.Clients, error) {
@@ -126,6 +124,7 @@ func (c screenCall) answer(ctx context.Context, b *Broker, selects func(admin.Li
 func (mg *management) scan(ctx context.Context, request admin.Request,
 	selects func(admin.Listed) bool,
 	progress func(operate.Applied)) (*operate.Applied, error) {
+	request.Permit = guard.PermitOf(ctx)
 	var scan *admin.Scan // used on the loop only
 	result, sofar := make(chan outcome[admin.Result], 1), make(chan admin.Result, 1)
 	calls := make(chan screenCall, 1) // a scan waits for each answer, so the loop never blocks

@@ -186,6 +186,6 @@ func (mg *management) Durables(ctx context.Context) (manage.List[manage.Subscrip
 }
 
 // Events implements operate.Queries.
-func (mg *management) Events(after int64) manage.List[operate.Event] {
-	return mg.b.recent.After(after)
+func (mg *management) Events(_ context.Context, after int64) (manage.List[operate.Event], error) {
+	return mg.b.recent.After(after), nil
 }

@@ -34,7 +34,7 @@ func send(t *testing.T, b controlSubject, r operate.SendRequest) string {
 // lastAction returns the details of the last event that names an operator. Connections and bridges
 // may have logged other events since.
 func lastAction(b controlSubject) string {
-	for _, e := range slices.Backward(b.Events(0)) {
+	for _, e := range slices.Backward(b.recent.After(0)) {
 		if slices.ContainsFunc(e.Fields, func(f operate.Field) bool { return f.Name == "by" }) {
 			return fmt.Sprint(e.Fields)
 		}

@@ -156,6 +156,11 @@ func (b *Broker) serveSlave(member string, c net.Conn) {
 		case from != control.FromLogin && b.http != nil && b.http.plan.HasLogin():
 			web.Refuse(w, r, message.Errorf(message.Denied, "the master's HTTP port needs a login, and"+
 				" this member's has none; give all members the same HTTP options"))
+		case from == control.FromLocal && r.Header.Get(allbrokers.LimitsHeader) == "" &&
+			demandsLogins(b.config) && len(b.options.HTTP.Hosts) == 0:
+			// The slave has not asked for one of the broker's logins.
+			handlers.http.ServeHTTP(w,
+				r.WithContext(manage.WithLimits(r.Context(), &manage.OperatorLimits{Blind: true})))
 		default:
 			handlers.http.ServeHTTP(w, r)
 		}

@@ -46,7 +46,7 @@ func (m controlSubject) Send(ctx context.Context, r operate.SendRequest) (string
 		return "", message.Errorf(message.IllegalState, "%w", err)
 	}
 	if _, err := m.sendAs(ctx, r.Destination, []export.Outgoing{{Message: text, Options: options}},
-		client.WithLogin(r.User, r.Password)); err != nil {
+		r.User, r.Password); err != nil {
 		return "", err
 	}
 	m.logSend(ctx, r.Destination, "sent message "+text.ID)
@@ -62,7 +62,7 @@ func (m controlSubject) SendFile(ctx context.Context, r operate.SendFileRequest)
 	if err != nil {
 		return 0, message.Errorf(message.IllegalState, "%w", err)
 	}
-	sent, err := m.sendAs(ctx, r.Destination, messages, client.WithLogin(r.User, r.Password),
+	sent, err := m.sendAs(ctx, r.Destination, messages, r.User, r.Password,
 		client.WithClientID(export.NewClientID()))
 	if sent == 0 {
 		return 0, err
@@ -82,7 +82,8 @@ func (m controlSubject) logSend(ctx context.Context, destination, text string) {
 
 // sendAs sends messages on a connection of its own, and waits for the confirmation of each.
 func (m controlSubject) sendAs(ctx context.Context, destination string,
-	messages []export.Outgoing, options ...client.Option) (sent int, err error) {
+	messages []export.Outgoing, user, password string, options ...client.Option,
+) (sent int, err error) {
 	to, err := client.ParseDestination(destination)
 	if err != nil {
 		return 0, message.Errorf(message.IllegalState, "the destination is invalid: %w", err)
@@ -91,7 +92,12 @@ func (m controlSubject) sendAs(ctx context.Context, destination string,
 	defer cancel(nil)
 	timeout := time.AfterFunc(sendTimeout, func() { cancel(context.DeadlineExceeded) })
 	defer timeout.Stop()
-	conn, err := operate.Connect(ctx, m, options...)
+	login, withdraw, err := m.loginOfSend(ctx, user, password)
+	if err != nil {
+		return 0, err
+	}
+	defer withdraw()
+	conn, err := operate.Connect(ctx, m, append(options, login...)...)
 	if err != nil {
 		return 0, sendError(destination, cmp.Or(context.Cause(ctx), err))
 	}

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/guard"
 	"hopwire/internal/manage/operate"
 )
 
@@ -23,13 +24,16 @@ const (
 // operatorWatch is the consumer.Viewer of one call of Watch. Its fields belong to the loop.
 type operatorWatch struct {
 	watcher *consumer.Watcher
+	permit  admin.Permit // nil if the operator may read everything
 	arrived []*message.Message
 	skipped int64
 	showing int // messages that the caller has collected last
 }
 
-// MaySee implements consumer.Viewer. An operator needs no permission to read, as in Browse.
-func (*operatorWatch) MaySee(dest.Target) bool { return true }
+// MaySee implements consumer.Viewer.
+func (w *operatorWatch) MaySee(t dest.Target) bool {
+	return w.permit == nil || w.permit.Covers(t.Message.BelongsTo(t.Dest.Name))
+}
 
 // Show implements consumer.Viewer.
 func (w *operatorWatch) Show(t dest.Target) { w.arrived = append(w.arrived, t.Message) }
@@ -88,7 +92,7 @@ func (mg *management) Watch(ctx context.Context, r operate.WatchRequest,
 		return err
 	}
 	info := consumer.WatchInfo{Destination: name, Selector: r.Selector, Operator: manage.Operator(ctx)}
-	w := &operatorWatch{}
+	w := &operatorWatch{permit: guard.PermitOf(ctx)}
 	defer mg.b.loop.Post(func() { // also if ctx ends before the loop has answered
 		if w.watcher != nil {
 			w.watcher.Close()

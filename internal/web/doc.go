@@ -20,5 +20,6 @@
 //
 // The views do not check permissions. A request that may change nothing has a context of
 // manage.ReadOnly, in which the model refuses changes. That covers the read-only role, and the GET
-// requests that change something, such as Jolokia's exec.
+// requests that change something, such as Jolokia's exec. The context of anybody but an
+// administrator also has manage.OperatorLimits, which package guard enforces.
 package web

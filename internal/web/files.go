@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/web/api"
 	"hopwire/internal/web/fileserver"
 )
@@ -31,6 +32,8 @@ type scope int
 
 const (
 	forBroker scope = iota
+	// forBrokerUsers is a port without users of its own, which takes those of the broker.
+	forBrokerUsers
 	forFiles
 	// forFilesInPath is /fileserver/login/USER/PASSWORD/NAME. Java's client has no other way: it
 	// ignores a user in the URL, and cannot answer a challenge to a streamed upload. It copies the URL
@@ -42,6 +45,8 @@ func (s scope) check(p message.Principal) *refusal {
 	onlyFiles := len(p.Groups) > 0 &&
 		!slices.ContainsFunc(p.Groups, func(role string) bool { return role != fileRole })
 	switch {
+	case s == forBrokerUsers && p.Guest:
+		return &refusal{status: http.StatusUnauthorized, detail: "the user name or password is wrong"}
 	case s == forBroker && onlyFiles:
 		return forbidden("user %.100q may use only %s", p.User, filesPrefix)
 	case s == forFilesInPath && !onlyFiles:
@@ -87,10 +92,13 @@ func (s *Server) serveFiles(w http.ResponseWriter, r *http.Request) {
 		r.SetBasicAuth(parts[1], parts[2])
 		name, logins = parts[3], f.inPath
 	}
-	ctx, admitted, refused := s.admit(r, logins)
+	ctx, admitted, refused := s.admit(w, r, logins)
 	switch {
 	case logins == nil:
 		refused = forbidden("the file server needs a login; start the broker with --http-users FILE")
+	case refused == nil && manage.LimitsOf(ctx).Hides(): // a file's destination is not known
+		refused = forbidden("user %.100q may not read all messages, so it needs the role %s",
+			admitted.User, fileRole)
 	case refused == nil && admitted.ReadOnly && r.Method != http.MethodGet:
 		refused = forbidden("user %.100q may only read files", admitted.User)
 	}

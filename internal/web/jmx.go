@@ -24,6 +24,8 @@ type JMXOptions struct {
 	// Login checks users. If it is nil, only clients on this machine are served, or those with a
 	// trusted certificate if the port requires one.
 	Login *Login
+	// Protection is that of Options.
+	Protection Protection
 	// ReadersCannotInvoke forbids all operations to those who may only read, as a jmx.access does.
 	ReadersCannotInvoke bool
 	// PublicHost and PublicPort are the address that the stubs tell clients to connect to. The default
@@ -59,6 +61,8 @@ func ListenJMX(subject operate.Subject, o JMXOptions) (*JMXServer, error) {
 		group: rungroup.New(context.Background()), hosts: newStubHosts(o.Port.Address)}
 	if o.Login != nil {
 		s.logins = newLogins(s.group.Context(), o.Login, "JMX", o.Log)
+	} else if !o.Port.TLS.NeedClientAuth {
+		s.logins = o.Protection.logins(s.group.Context(), "JMX", o.Log)
 	}
 	var secure *tls.Config
 	if o.Port.Keys != nil {
@@ -105,19 +109,24 @@ func (s *JMXServer) logIn(user, password string, from netip.AddrPort) (jmx.Opera
 	switch {
 	case s.logins == nil && (isLocal || s.options.Port.TLS.NeedClientAuth):
 		return jmx.Operator{}, nil
-	case s.logins == nil:
+	case s.options.Login == nil && !isLocal:
 		return jmx.Operator{}, errors.New("without users, the broker serves only its own machine")
+	case s.options.Login == nil && user == "" && password == "":
+		return jmx.Operator{Limits: anonymous().Limits}, nil
 	case user == "" && password == "":
 		return jmx.Operator{}, errors.New(credentialsRequired)
 	}
 	login := access.Login{UserName: user, Password: password, Host: from.Addr().String()}
 	session, refused := s.logins.checkLogin(login, isLocal)
+	if refused != nil && s.options.Login == nil { // as in Server.checkBrokerUser
+		return jmx.Operator{Limits: anonymous().Limits}, nil
+	}
 	if refused != nil {
 		refused.report(s.options.OnRefusedLogin, from.String(), user)
 		return jmx.Operator{}, errors.New(refused.detail)
 	}
 	current := func() (access.Login, bool) { return login, true }
-	return jmx.Operator{User: session.User, ReadOnly: session.ReadOnly,
+	return jmx.Operator{User: session.User, Limits: session.Limits,
 		NoOperations: session.ReadOnly && s.options.ReadersCannotInvoke,
 		Valid:        func() bool { return s.logins.stillAdmits(current, session) }}, nil
 }

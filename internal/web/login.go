@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/java/jetty"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/security/oidc"
 	"hopwire/internal/security/throttle"
 	"hopwire/internal/web/api"
@@ -127,30 +129,36 @@ func (s *Server) logged(r *http.Request, x *refusal) *refusal {
 }
 
 // admit checks a request's login, and returns its context with the operator and the permissions.
-func (s *Server) admit(r *http.Request, l *logins,
+func (s *Server) admit(w http.ResponseWriter, r *http.Request, l *logins,
 ) (_ context.Context, session api.Session, _ *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
 	if refused := s.checkSource(r, trust); refused != nil {
 		return nil, session, refused
 	}
 	operator := "HTTP client " + from.String() + viaOf(r)
-	if l != nil {
-		var refused *refusal
-		if session, refused = l.check(r, s.isLocal(r)); refused != nil {
-			s.reportRefusedLogin(r, refused)
-			return nil, session, refused
-		}
-		operator = "user " + session.User + ", " + operator
-	} else if !s.isLocal(r) && (!from.IsLoopback() || !s.isListed(hostOf(r))) {
+	var refused *refusal
+	switch {
+	case l != nil:
+		session, refused = l.check(r, s.isLocal(r))
+	case from.IsLoopback() && s.isListed(hostOf(r)): // a proxy that checks logins itself
+	case !s.isLocal(r):
 		return nil, session, s.logged(r, forbidden("without a login, the broker answers only direct"+
 			" requests to localhost; start it with --http-users FILE, or name a proxy that has a login"+
 			" with --http-host"))
+	case s.brokerUsers != nil:
+		session, refused = s.checkBrokerUser(r)
+	}
+	if refused != nil {
+		s.reportRefusedLogin(r, refused)
+		return nil, session, refused
+	}
+	if session.Login {
+		operator = "user " + session.User + ", " + operator
 	}
 	ctx := api.WithSession(manage.WithOperator(r.Context(), operator), session)
-	switch {
-	case session.ReadOnly:
-		ctx = manage.ReadOnly(ctx)
-	case trust == unproven:
+	limits := narrowed(session.Limits, allbrokers.ReceiveLimits(w, r))
+	ctx = s.options.Protection.apply(ctx, limits, trust != unproven)
+	if trust == unproven && (limits == nil || limits.Acts) {
 		ctx = manage.ReadOnlyBecause(ctx, "a link or the address bar of a browser cannot change the"+
 			" broker; use the console, or a program such as curl")
 	}
@@ -272,11 +280,15 @@ func (l *logins) sessionOf(p message.Principal) (api.Session, *refusal) {
 			return role == AnyRole || slices.Contains(p.Groups, role)
 		})
 	}
-	if !has(l.Admins) && !has(l.Readers) {
+	if !has(l.Admins) && !has(l.Readers) && !l.hasOwnRole(p) {
 		return api.Session{}, forbidden("user %.100q has no role that may use the %s port; %s", p.User,
 			l.cache.port, rolesOf(p))
 	}
-	return api.Session{User: p.User, ReadOnly: !has(l.Admins), Login: true}, nil
+	session := api.Session{User: p.User, ReadOnly: !has(l.Admins), Login: true}
+	if session.ReadOnly {
+		session.Limits = l.limitsOf(p)
+	}
+	return session, nil
 }
 
 // rolesOf says which roles a user has, or why there are none.
@@ -337,7 +349,8 @@ func (l *logins) stillAdmits(current credentials, admitted api.Session) bool {
 		return false
 	}
 	now, refused := l.sessionOf(p)
-	return refused == nil && now.User == admitted.User && (admitted.ReadOnly || !now.ReadOnly)
+	return refused == nil && now.User == admitted.User &&
+		(!now.ReadOnly || reflect.DeepEqual(now.Limits, admitted.Limits))
 }
 
 // Every request has a login, and a check may ask a directory. So successes are remembered briefly.

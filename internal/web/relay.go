@@ -91,7 +91,7 @@ func (x *relaying) serve(w http.ResponseWriter, r *http.Request) (answered bool)
 	}
 	// The master refuses this too, but it may be out of reach. Some POSTs of the API change nothing.
 	isCommand := strings.HasPrefix(r.URL.Path, commandsPath)
-	if err := manage.MayChange(r.Context()); err != nil && isCommand && r.Method != http.MethodGet {
+	if err := manage.MayAct(r.Context()); err != nil && isCommand && r.Method != http.MethodGet {
 		Refuse(w, r, err)
 		return true
 	}

@@ -38,6 +38,8 @@ type Options struct {
 	Ports []Port
 	// Login checks users. If it is nil, only clients on this machine are served.
 	Login *Login
+	// Protection limits what the users may see, and what a port without Login allows.
+	Protection Protection
 	// Hosts are further names of this server, such as that of a proxy in front of it.
 	Hosts []string
 	// PublicURL is the address to which single sign-on returns; "" for that of each request.
@@ -89,6 +91,7 @@ type Server struct {
 	files   *fileSite // nil without a file server
 	site    atomic.Pointer[site]
 
+	brokerUsers  *logins                   // nil if the port has a login, or the broker demands none
 	sourceLogged atomic.Pointer[time.Time] // see logged
 }
 
@@ -102,6 +105,8 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 	if o.Login != nil {
 		s.logins = newLogins(s.group.Context(), o.Login, "HTTP", o.Log)
 		s.logins.signOn = newSignOn(s.group.Context(), s.logins, o.PublicURL)
+	} else {
+		s.brokerUsers = o.Protection.logins(s.group.Context(), "HTTP", o.Log)
 	}
 	var listeners []net.Listener
 	open := newConnections()
@@ -206,7 +211,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.serveSignOn(w, r)
 		return
 	}
-	ctx, admitted, refused := s.admit(r, s.logins)
+	ctx, admitted, refused := s.admit(w, r, s.logins)
 	if refused != nil {
 		s.refuse(w, r, refused)
 		return
@@ -218,9 +223,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, api.MaxBodyBytes)
-	if s.logins != nil {
+	if admitted.Login {
 		var stop func()
-		ctx, stop = s.logins.watch(ctx, r, admitted)
+		ctx, stop = cmp.Or(s.logins, s.brokerUsers).watch(ctx, r, admitted)
 		defer stop()
 	}
 	if isAboutOthers(r.URL.Path) {

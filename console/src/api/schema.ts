@@ -18,7 +18,7 @@ export interface Queries {
     response: AllOneDestination;
   };
   "all/destinations": {
-    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; match?: string; offset?: number; search?: string; sort?: string; };
+    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; match?: string; offset?: number; own?: boolean; search?: string; sort?: string; };
     response: AllDestinationPage;
   };
   "all/durables": {
@@ -66,11 +66,11 @@ export interface Queries {
     response: DestinationSettings;
   };
   "destinations": {
-    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; search?: string; sort?: string; };
+    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; own?: boolean; search?: string; sort?: string; };
     response: DestinationPage;
   };
   "destinations/keys": {
-    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; search?: string; sort?: string; };
+    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; own?: boolean; search?: string; sort?: string; };
     response: Keys;
   };
   "durables": {
@@ -142,7 +142,7 @@ export interface Queries {
     response: Roster;
   };
   "session": {
-    request: {  };
+    request: { login?: boolean; };
     response: Session;
   };
   "trace": {
@@ -384,6 +384,7 @@ export interface AllDestination {
   inFlight: number;
   inPerSecond: number;
   kind: string;
+  may?: Uses;
   memoryBytes: number;
   memoryLimitBytes: number;
   messageBytes: Summary;
@@ -970,6 +971,7 @@ export interface DestinationDetail {
   inFlight: number;
   inPerSecond: number;
   kind: string;
+  may?: Uses;
   memoryBytes: number;
   memoryLimitBytes: number;
   messageBytes: Summary;
@@ -1735,7 +1737,10 @@ export interface Sent {
 }
 
 export interface Session {
+  canLogIn?: boolean;
+  limited?: boolean;
   login: boolean;
+  operator?: boolean;
   readOnly: boolean;
   singleSignOn?: boolean;
   user: string;
@@ -1935,6 +1940,13 @@ export interface UserSource {
   name: string;
   unlisted?: string;
   users: number;
+}
+
+export interface Uses {
+  manage: boolean;
+  onlyOwnDeadLetters?: boolean;
+  read: boolean;
+  send: boolean;
 }
 
 export interface Wait {

@@ -19,11 +19,11 @@ type Purged struct {
 // only the damaged messages of durable subscriptions. An error of kind Unavailable means that the
 // broker is stopping; the result then has what was deleted so far.
 func (a *Admin) Purge(name message.Destination, by string, done func(Purged, error)) {
-	a.PurgeUpTo(name, dest.Cutoff{}, by, done)
+	a.PurgeUpTo(name, dest.Cutoff{}, nil, by, done)
 }
 
-// PurgeUpTo is Purge for the messages that have arrived before a cutoff.
-func (a *Admin) PurgeUpTo(name message.Destination, cutoff dest.Cutoff, by string,
+// PurgeUpTo is Purge for the messages that have arrived before a cutoff. permit may be nil.
+func (a *Admin) PurgeUpTo(name message.Destination, cutoff dest.Cutoff, permit Permit, by string,
 	done func(Purged, error)) {
 	d, blocked := a.dests.Find(name), 0
 	if name.IsTopic() && !a.rt.Stopping() {
@@ -33,7 +33,8 @@ func (a *Admin) PurgeUpTo(name message.Destination, cutoff dest.Cutoff, by strin
 	if d != nil {
 		blocked = a.ingress.BlockedCount(d)
 	}
-	a.Apply(Request{Action: Delete, Queue: name, Cutoff: cutoff, By: by}, func(r Result, err error) {
+	request := Request{Action: Delete, Queue: name, Cutoff: cutoff, Permit: permit, By: by}
+	a.Apply(request, func(r Result, err error) {
 		done(Purged{Dropped: r.Done, Held: r.Held, BlockedSends: blocked,
 			Scheduled: a.journal.JobCount(name)}, err)
 	})

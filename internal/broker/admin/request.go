@@ -41,6 +41,8 @@ type Request struct {
 	// Entries, unless it is nil, selects only the messages with those sequences. Unlike an id, a
 	// sequence belongs to one message of the queue.
 	Entries map[uint64]bool
+	// Permit, unless it is nil, leaves out the messages that the operator must not touch.
+	Permit Permit
 	// Cutoff, unless it is zero, leaves out the messages that have arrived after it.
 	Cutoff dest.Cutoff
 	// Skip is how many selected messages are passed over first, and Limit how many are handled
@@ -143,7 +145,7 @@ func (r *Request) selects(e *queue.Entry) bool {
 	if r.releases() && len(e.Message.BrokerPath) == 0 {
 		return false
 	}
-	if r.Entries != nil && !r.Entries[e.Seq] {
+	if (r.Entries != nil && !r.Entries[e.Seq]) || !r.covers(e.Message) {
 		return false
 	}
 	return (r.IDs == nil || r.IDs[e.Message.ID.String()]) && (r.Selector == nil ||

@@ -65,7 +65,8 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	d := r.source(a.dests)
 	s := &Scan{Request: r, a: a, d: d, view: r.browser(d.Queue), done: done,
 		screened: map[uint64]bool{}}
-	if r.Selector != nil && r.Screen == nil {
+	// With the index, Examined would count the matches among the messages that a Permit hides.
+	if r.Selector != nil && r.Screen == nil && r.Permit == nil {
 		s.view.Select(r.Selector)
 	}
 	s.wholeQueue = r.selectsAll()
@@ -218,6 +219,9 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 		return nil, false
 	case s.Action == Delete:
 		return nil, true
+	case s.Action == Retry && !s.mayRetry(e.Message):
+		s.out.NotRetried++
+		return nil, false
 	}
 	return s.targetOf(e.Message)
 }
@@ -304,7 +308,8 @@ func (s *Scan) finish() {
 		s.end(text, message.Errorf(message.KindOf(s.failure), "%s %s", s.d.Name, text))
 		return
 	}
-	if s.Action == Delete && s.wholeQueue && !s.DryRun && !s.d.Gone {
+	// A Permit cannot cover a damaged message, because its origin is unknown.
+	if s.Action == Delete && s.wholeQueue && !s.DryRun && !s.d.Gone && s.Permit == nil {
 		s.out.Done += s.d.DeleteDamaged()
 	}
 	s.end(s.summary(), nil)

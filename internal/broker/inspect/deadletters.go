@@ -2,52 +2,71 @@ package inspect
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 )
 
-// deadLetterTargets knows the destinations that the dead letter strategies feed. It is derived from
+// DeadLetterTargets knows the destinations that the dead letter strategies feed. It is derived from
 // the policies for one query, so a queue is known as such before its first dead letter and after a
-// restart.
-type deadLetterTargets struct {
+// restart. It may be used outside the loop.
+type DeadLetterTargets struct {
 	policies   *policy.Map
-	shared     []message.Destination
+	shared     map[message.Destination][]message.Destination // the sources of each target
 	individual []policy.DeadLetter
 }
 
-func (in *Inspector) deadLetterTargets() *deadLetterTargets {
-	t := &deadLetterTargets{policies: in.Dests.Policies()}
+// DeadLetterTargets returns those of the present policies.
+func (in *Inspector) DeadLetterTargets() *DeadLetterTargets {
+	t := &DeadLetterTargets{policies: in.Dests.Policies(),
+		shared: map[message.Destination][]message.Destination{}}
+	t.add(cmp.Or(t.policies.Default, policy.Unconfigured()).DeadLetter,
+		message.Destination{Kind: message.Queue, Name: ">,topic://>"})
 	for _, e := range t.policies.Entries {
-		t.add(e.DeadLetter)
+		t.add(e.DeadLetter, e.Destination)
 	}
-	t.add(cmp.Or(t.policies.Default, policy.Unconfigured()).DeadLetter)
-	for _, name := range slices.Clone(t.shared) {
+	for name, sources := range maps.Clone(t.shared) {
 		if in.Dests.Virtual().Forwards(name) {
-			t.shared = append(t.shared, in.Dests.Expand(name)...)
+			for _, to := range in.Dests.Expand(name) {
+				t.shared[to] = slices.Concat(t.shared[to], sources)
+			}
 		}
 	}
 	return t
 }
 
-func (t *deadLetterTargets) add(l policy.DeadLetter) {
+func (t *DeadLetterTargets) add(l policy.DeadLetter, of message.Destination) {
 	switch {
-	case l.Kind == policy.DeadLetterShared && !slices.Contains(t.shared, l.Queue):
-		t.shared = append(t.shared, l.Queue)
+	case l.Kind == policy.DeadLetterShared:
+		t.shared[l.Queue] = append(t.shared[l.Queue], of.Split()...)
 	case l.Kind == policy.DeadLetterIndividual && !slices.Contains(t.individual, l):
 		t.individual = append(t.individual, l)
 	}
 }
 
-func (t *deadLetterTargets) has(name message.Destination) bool {
+// Sources returns names and wildcards that cover the destinations whose dead letters go to a
+// destination. It returns none if that gets no dead letters.
+func (t *DeadLetterTargets) Sources(name message.Destination) []message.Destination {
+	sources := slices.Clip(t.shared[name])
 	for i := range t.individual {
 		for _, source := range t.individual[i].Sources(name) {
 			// The name fits, but the strategy counts only if it is that of the source.
 			if source != name && t.policies.Find(source).DeadLetter.Puts(source, name) {
-				return true
+				sources = append(sources, source)
 			}
 		}
 	}
-	return slices.Contains(t.shared, name)
+	return sources
+}
+
+// SharedIn returns the shared dead letter queues that a name, a wildcard or a list covers.
+func (t *DeadLetterTargets) SharedIn(d message.Destination) (targets []message.Destination) {
+	for target := range t.shared {
+		if policy.List(d.Split()).Matches(target) {
+			targets = append(targets, target)
+		}
+	}
+	return targets
 }

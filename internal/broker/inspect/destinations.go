@@ -113,7 +113,7 @@ type DestinationDetail struct {
 // It samples the reasons for waiting as Status does, and begins to read the ages that it lacks.
 func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 	out, sample := make([]DestinationDetail, 0, len(names)), in.newSample()
-	deadLetters := in.deadLetterTargets()
+	deadLetters := in.DeadLetterTargets()
 	for _, name := range names {
 		d := in.Dests.Find(name)
 		if d == nil {
@@ -123,7 +123,7 @@ func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Bindings),
 			Subscriptions: d.SubscriptionCount(), Unacknowledged: d.Unacknowledged(), Policy: d.Policy}
 		x.MemoryLimitBytes = cmp.Or(x.MemoryLimitBytes, in.Dests.Memory.Limit())
-		x.GetsDeadLetters = deadLetters.has(name)
+		x.GetsDeadLetters = len(deadLetters.Sources(name)) > 0
 		x.Load = in.loadOf(d)
 		x.Cutoff = in.Dests.Cutoff(d)
 		if x.OldestAtLeast {

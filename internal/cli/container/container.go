@@ -33,7 +33,7 @@ const (
 	// Started is printed when the broker is ready. Testcontainers' ActiveMQContainer waits for a line
 	// that matches ".*Apache ActiveMQ.*started.*".
 	Started = "Hopwire, a replacement for Apache ActiveMQ, has started"
-	// metricsUser is the read-only user whose password is in HOPWIRE_METRICS_PASSWORD.
+	// metricsUser is the user whose password is in HOPWIRE_METRICS_PASSWORD. It sees no message.
 	metricsUser = "metrics"
 )
 
@@ -145,7 +145,7 @@ func (e *Environment) WriteWebUsers(dir string) (string, error) {
 		add(e.WebUser, e.webPassword, "admin")
 	}
 	if e.metricsPassword != "" {
-		add(metricsUser, e.metricsPassword, "viewer")
+		add(metricsUser, e.metricsPassword, "hopwire-monitor")
 	}
 	if !e.HasWebUsers() {
 		add("nobody", rand.Text(), "viewer")

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -53,6 +54,8 @@ type broker struct {
 	caller    *Caller
 	// identified is set once a response has shown that the address belongs to this broker.
 	identified atomic.Bool
+	// obeys is set once a response has shown that the broker obeys LimitsHeader.
+	obeys atomic.Bool
 }
 
 // Open implements API.
@@ -83,6 +86,11 @@ func (b *broker) send(ctx context.Context, path string, body []byte, accept stri
 		if err := b.ping(ctx); err != nil {
 			return nil, err
 		}
+	}
+	// If its port has no users, a broker that ignores the limits takes anybody for an administrator.
+	isChange := body != nil && path != DescribePath
+	if isChange && manage.LimitsOf(ctx) != nil && !b.isLocal && !b.obeys.Load() {
+		return nil, errIgnoresLimits
 	}
 	watched, cancel := context.WithCancelCause(ctx)
 	watch := time.AfterFunc(pingPeriod, func() { cancel(b.awaitSilence(watched)) })
@@ -160,7 +168,12 @@ func (b *broker) roundTrip(ctx context.Context, path string, body []byte, accept
 	status := response.StatusCode
 	isIdentified := b.id != "" && response.Header.Get(IDHeader) == url.QueryEscape(b.id)
 	if isIdentified || (b.id == "" && status == http.StatusOK) {
+		b.obeys.Store(response.Header.Get(LimitsHeader) != "")
 		b.identified.Store(isIdentified)
+		if err := CheckObeyed(ctx, path, response); err != nil && !b.isLocal {
+			response.Body.Close()
+			return nil, err
+		}
 		return response, nil
 	}
 	defer response.Body.Close()
@@ -192,6 +205,7 @@ func (b *broker) newRequest(ctx context.Context, path string, body []byte, accep
 		}
 	}
 	set("Accept", accept)
+	SendLimits(ctx, r.Header)
 	set(IDHeader, url.QueryEscape(b.id))
 	set(ViaHeader, url.QueryEscape(b.via))
 	if body != nil {

@@ -24,10 +24,10 @@ type Counted struct {
 	Cutoffs PerBroker `json:"cutoffs,omitempty"`
 }
 
-// openForChange is openQueue for an operator who must be allowed to change this broker. Each other
-// broker decides that for itself.
+// openForChange is openQueue for an operator whose role on this broker must allow changes. Each
+// broker then checks the role and the permissions for itself.
 func (n *Network) openForChange(ctx context.Context, name string) (*queue, error) {
-	if err := manage.MayChange(ctx); err != nil {
+	if err := manage.MayAct(ctx); err != nil {
 		return nil, err
 	}
 	return n.openQueue(ctx, name, false)
@@ -95,7 +95,7 @@ func (n *Network) CloseConnection(ctx context.Context, id string) (*Changed, err
 func (n *Network) changeOwner(ctx context.Context, path, id, object string,
 	check func(context.Context, *broker) error,
 ) (*Changed, error) {
-	if err := manage.MayChange(ctx); err != nil {
+	if err := manage.MayAct(ctx); err != nil {
 		return nil, err
 	}
 	r, err := n.find(ctx, false, "")

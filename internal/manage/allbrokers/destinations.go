@@ -89,6 +89,9 @@ func (n *Network) Destinations(ctx context.Context, q operate.DestinationQuery, 
 		return nil, err
 	}
 	query := url.Values{"search": {q.Search}, "advisories": {strconv.FormatBool(q.Advisories)}}
+	if q.Own {
+		query.Set("own", "true")
+	}
 	if q.Sort != "" {
 		query.Set("sort", string(q.Sort))
 	}

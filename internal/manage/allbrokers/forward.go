@@ -15,7 +15,7 @@ import (
 func (n *Network) Forward(ctx context.Context, name, path string, body []byte, accept string,
 ) (*http.Response, error) {
 	if body != nil {
-		if err := manage.MayChange(ctx); err != nil {
+		if err := manage.MayAct(ctx); err != nil {
 			return nil, err
 		}
 	}

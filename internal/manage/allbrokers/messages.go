@@ -29,13 +29,17 @@ type MessagePage struct {
 func (n *Network) Browse(ctx context.Context, r operate.BrowseRequest) (*MessagePage, error) {
 	// Only by listing them does a broker find out how many messages a selector matches.
 	selects := r.Selector != "" || r.ID != ""
-	if selects && r.Offset > int64(operate.MaxBrowse-r.Limit) {
-		return nil, message.Errorf(message.IllegalState, "with a selector, only the first %d messages"+
-			" of all brokers can be listed; narrow the selector, or browse one broker", operate.MaxBrowse)
-	}
 	q, err := n.openQueue(ctx, r.Queue, false)
 	if err != nil {
 		return nil, err
+	}
+	// The same holds for the operator's own part of a dead letter queue.
+	if manage.LimitsOf(ctx).Hides() && len(q.before) > 0 && q.before[0].value.GetsDeadLetters {
+		selects = true
+	}
+	if selects && r.Offset > int64(operate.MaxBrowse-r.Limit) {
+		return nil, message.Errorf(message.IllegalState, "with a selector, only the first %d messages"+
+			" of all brokers can be listed; narrow the selector, or browse one broker", operate.MaxBrowse)
 	}
 	page := &MessagePage{Cutoffs: q.cutoffs()}
 	for _, a := range q.before {

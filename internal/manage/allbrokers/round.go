@@ -25,7 +25,10 @@ type round struct {
 
 func (r *round) fail(b *broker, err error) {
 	kind := message.KindOf(err)
-	if r.refusal == nil && (kind == message.IllegalState || kind == message.InvalidSelector) {
+	// Another broker's denial may be about the login, and then only makes the result incomplete.
+	isDenied := kind == message.Denied && b.isLocal
+	isInvalid := kind == message.IllegalState || kind == message.InvalidSelector
+	if r.refusal == nil && (isInvalid || isDenied) {
 		r.refusal = err
 	}
 	r.brokers = slices.DeleteFunc(slices.Clone(r.brokers), func(x *broker) bool { return x == b })

@@ -60,7 +60,7 @@ type Relay struct {
 }
 
 // Forward answers a request with the master's response. If there is none, it calls fail. The error
-// is of kind Unavailable.
+// is of kind Unavailable, or Denied if the master would not obey the operator's limits.
 func (x *Relay) Forward(w http.ResponseWriter, r *http.Request, from Origin, fail func(error)) {
 	conn, err := x.Dial(r.Context())
 	if err != nil {
@@ -79,7 +79,16 @@ func (x *Relay) Forward(w http.ResponseWriter, r *http.Request, from Origin, fai
 			DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }},
 		FlushInterval: -1,                         // for progress and events
 		ErrorLog:      log.New(io.Discard, "", 0), // the client sees a response that breaks off
-		ErrorHandler: func(http.ResponseWriter, *http.Request, error) {
+		ModifyResponse: func(response *http.Response) error {
+			route := strings.TrimPrefix(r.URL.Path, allbrokers.Prefix)
+			route = strings.TrimPrefix(route, Prefix+MasterPrefix)
+			return allbrokers.CheckObeyed(r.Context(), route, response)
+		},
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
+			if message.KindOf(err) == message.Denied {
+				fail(message.Errorf(message.Denied, "this member is a slave, and asks its master: %w", err))
+				return
+			}
 			text := "the connection to the master ended before its answer; try again"
 			if r.Method != http.MethodGet {
 				text = "the connection to the master ended before its answer, so a change may or may not" +
@@ -99,6 +108,7 @@ func relayedHeader(r *http.Request, from Origin) http.Header {
 		}
 	}
 	h.Set(originHeader, string(from))
+	allbrokers.SendLimits(r.Context(), h)
 	h.Set(operatorHeader, url.QueryEscape(manage.Operator(r.Context())))
 	if err := manage.MayChange(r.Context()); err != nil {
 		h.Set(readOnlyHeader, url.QueryEscape(err.Error()))
@@ -120,7 +130,15 @@ func ServeRelayed(c net.Conn, member string,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			operator, _ := url.QueryUnescape(r.Header.Get(operatorHeader)) // it is only logged
 			ctx := manage.WithOperator(r.Context(), operator+", through member "+member)
-			if escaped, readOnly := r.Header[readOnlyHeader]; readOnly {
+			limits := allbrokers.ReceiveLimits(w, r)
+			escaped, readOnly := r.Header[readOnlyHeader]
+			if readOnly && r.Header.Get(allbrokers.LimitsHeader) == "" {
+				limits = &manage.OperatorLimits{} // a slave that does not name the groups gets those of nobody
+			}
+			if limits != nil {
+				ctx = manage.WithLimits(ctx, limits)
+			}
+			if readOnly {
 				why, _ := url.QueryUnescape(strings.Join(escaped, ""))
 				ctx = manage.ReadOnlyBecause(ctx, why)
 			}

@@ -23,15 +23,16 @@ import (
 const Prefix = "/api/control"
 
 // Remote serves the protocol of the control socket below Prefix. A read-only operator may use GET
-// only.
+// only. The model judges the changes of any other.
 func Remote(subject operate.Subject, log *slog.Logger) http.Handler {
 	next := http.StripPrefix(Prefix, handler(subject))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := manage.MayChange(r.Context()); err != nil && r.Method != http.MethodGet {
+		if err := manage.MayAct(r.Context()); err != nil && r.Method != http.MethodGet {
 			reply(w, nil, err)
 			return
 		}
-		if r.Method == http.MethodPost && r.URL.Path == Prefix+"/stop" { // Stop has no operator
+		isStop := r.Method == http.MethodPost && r.URL.Path == Prefix+"/stop"
+		if isStop && manage.MayChange(r.Context()) == nil { // Stop has no operator
 			log.Warn("operator action", "what", "stop", "by", manage.Operator(r.Context()))
 		}
 		next.ServeHTTP(w, r)

@@ -166,9 +166,12 @@ func (s *Server) Abandon(ctx context.Context) {
 // handler serves the whole protocol.
 func handler(subject operate.Subject) http.Handler {
 	mux := commands(subject)
-	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
-		reply(w, struct{}{}, nil)
-		subject.Stop()
+	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, r *http.Request) {
+		err := manage.MayChange(r.Context())
+		reply(w, struct{}{}, err)
+		if err == nil {
+			subject.Stop()
+		}
 	})
 	mux.HandleFunc("POST /recover", func(w http.ResponseWriter, r *http.Request) {
 		reply(w, struct{}{}, operate.Recover(r.Context(), subject, r.URL.Query().Get("founder")))

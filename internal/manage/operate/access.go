@@ -75,12 +75,14 @@ type User struct {
 	Source string              `json:"source"` // the Name of its UserSource
 	Groups manage.List[string] `json:"groups"`
 	// HTTPRole is what the groups allow on the HTTP port. It is "" for a client's user.
-	HTTPRole string `json:"httpRole,omitempty" enum:"admin,readOnly,none"`
+	HTTPRole string `json:"httpRole,omitempty" enum:"admin,operator,readOnly,monitor,none"`
 }
 
 // The values of User.HTTPRole.
 const (
 	HTTPAdmin    = "admin"
+	HTTPOperator = "operator"
 	HTTPReadOnly = "readOnly"
+	HTTPMonitor  = "monitor"
 	HTTPNone     = "none"
 )

@@ -40,6 +40,19 @@ type NetworkAttention struct {
 	ByCause *ByCause `json:"byCause,omitempty"`
 }
 
+// MergeCauses sets ByCause. isLocal means that the other brokers were not asked.
+func (a *NetworkAttention) MergeCauses(isLocal bool) {
+	apart := *a
+	apart.Findings = slices.Clone(a.Findings)
+	for i := range apart.Findings {
+		// One broker can only guess why a queue has no consumer, so such a queue keeps its own line.
+		if f := &apart.Findings[i]; isLocal && f.Unconsumed {
+			f.WaitsFor = Wait{}
+		}
+	}
+	a.ByCause = MergeByCause(&apart, len(a.Brokers) > 1)
+}
+
 // Finding is one thing that needs attention.
 type Finding struct {
 	// Severity is "critical" if producers cannot send or a part of the broker is down, "warning" if

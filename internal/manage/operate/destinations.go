@@ -112,6 +112,19 @@ type Destination struct {
 	Policy       Policy `json:"policy"`
 	// GetsDeadLetters says that a dead letter strategy sends to it.
 	GetsDeadLetters bool `json:"getsDeadLetters,omitempty"`
+	// May says what the operator who has asked may do with it. A broker of 0.9.0 does not say.
+	May *Uses `json:"may,omitempty"`
+}
+
+// Uses are the things that an operator may do with a destination.
+type Uses struct {
+	Read bool `json:"read"` // browse, search, export, watch and trace its messages
+	Send bool `json:"send"` // also as the target of a move, a copy or a retry
+	// Manage is to purge, pause and delete it, and to move, copy and retry its messages.
+	Manage bool `json:"manage"`
+	// OnlyOwnDeadLetters means that Manage applies to the dead letters of the operator's destinations,
+	// and not to their queue: the operator cannot pause or delete that.
+	OnlyOwnDeadLetters bool `json:"onlyOwnDeadLetters,omitempty"`
 }
 
 // AverageBlockedMs returns the mean wait of the sends that are no longer blocked.
@@ -183,6 +196,10 @@ type DestinationQuery struct {
 	Descending bool
 	Offset     int
 	Limit      int // 0 is all
+	// Own keeps only the destinations that the operator's permissions let it read or write. Package
+	// guard implements that by setting IsOwn.
+	Own   bool
+	IsOwn func(message.Destination) bool
 }
 
 // DestinationPage is the result of a DestinationQuery.

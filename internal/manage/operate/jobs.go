@@ -16,4 +16,6 @@ type Job struct {
 	Delay       string `json:"delay,omitempty"`  // likewise
 	Repeat      string `json:"repeat,omitempty"`
 	ArrivedMs   int64  `json:"arrivedMs"` // since 1970
+	// IsDelayed means that Delay is above 0, even if that is hidden from the operator.
+	IsDelayed bool `json:"-"`
 }

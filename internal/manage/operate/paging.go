@@ -123,7 +123,8 @@ func (s *Selection) Page() (names []message.Destination, total int) {
 // omits reports whether the query leaves a name out. search is its search text in lower case.
 func (s *Selection) omits(name message.Destination, search string) bool {
 	return s.omitted[name.Kind] || (!s.query.Advisories && name.IsAdvisory()) ||
-		(search != "" && !strings.Contains(strings.ToLower(name.Name), search))
+		(search != "" && !strings.Contains(strings.ToLower(name.Name), search)) ||
+		(s.query.IsOwn != nil && !s.query.IsOwn(name))
 }
 
 func (s *Selection) compare(x, y row) int {

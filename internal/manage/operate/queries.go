@@ -33,7 +33,7 @@ type Queries interface {
 	// memory, which the page holds until ctx ends.
 	Browse(ctx context.Context, r BrowseRequest) (*MessagePage, error)
 	// Events returns the remembered events whose sequence is above after, oldest first.
-	Events(after int64) manage.List[Event]
+	Events(ctx context.Context, after int64) (manage.List[Event], error)
 	// History returns samples and incidents of the last 24 hours. The error is of kind NotFound for a
 	// destination or bridge that does not exist and has left nothing in the history.
 	History(ctx context.Context, q HistoryQuery) (*History, error)
@@ -47,7 +47,7 @@ type StatusQuery struct {
 }
 
 // Changes are the requests that change a broker. They are logged with manage.Operator, and fail
-// with an error of kind Denied in a context of manage.ReadOnly.
+// with an error of kind Denied in a context of manage.ReadOnly, unless package guard permits them.
 type Changes interface {
 	// Decide commits or rolls back a prepared transaction without its transaction manager. The error
 	// is of kind NotFound if there is none with that id.
@@ -78,6 +78,9 @@ type Changes interface {
 	// RemoveJobs durably deletes the scheduled messages that are due from fromMs to toMs since 1970,
 	// and counts them.
 	RemoveJobs(ctx context.Context, fromMs, toMs int64) (int64, error)
+	// AsClient returns a context for Dial and SetExpendable, if the operator may send to a destination
+	// or, with consumes, take messages from it.
+	AsClient(ctx context.Context, destination string, consumes bool) (context.Context, error)
 	// Dial opens an OpenWire connection to the broker within the process.
 	Dial(ctx context.Context) (net.Conn, error)
 	// SetExpendable says whether the broker closes such a connection before its topic backlogs are

@@ -10,6 +10,9 @@ import (
 
 // Add adds the state of the same destination on another broker. The policy stays that of d.
 func (d *Destination) Add(x *Destination) {
+	if d.May == nil || (x.May != nil && x.May.count() > d.May.count()) {
+		d.May = x.May // each broker refuses what it does not allow
+	}
 	d.Size += x.Size
 	d.InFlight += x.InFlight
 	d.Consumers += x.Consumers
@@ -89,4 +92,13 @@ func (a *Applied) Add(x *Applied) {
 	a.NotRetried += x.NotRetried
 	a.Rejected += x.Rejected
 	a.Unreadable += x.Unreadable
+}
+
+func (u *Uses) count() (n int) {
+	for _, may := range [...]bool{u.Read, u.Send, u.Manage} {
+		if may {
+			n++
+		}
+	}
+	return n
 }

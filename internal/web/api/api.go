@@ -41,7 +41,7 @@ type service struct {
 func New(subject operate.Subject) http.Handler {
 	mux := http.NewServeMux()
 	s := &service{subject: subject, api: humago.NewWithPrefix(mux, Prefix, config())}
-	s.sampler = &sampler{service: s}
+	s.sampler = s.newSampler(context.Background())
 	s.addStatus()
 	s.addDestinations()
 	s.addMessages()
@@ -90,7 +90,8 @@ func config() huma.Config {
 		OpenAPI: &huma.OpenAPI{
 			Info: &huma.Info{Title: "Hopwire management API", Version: "1",
 				Description: "A destination is written NAME, queue://NAME or topic://NAME. A POST needs" +
-					" the admin role. The routes below /all are about all brokers of the network, and" +
+					" the admin role, or for one destination the role hopwire-operator and a permission." +
+					" The routes below /all are about all brokers of the network, and" +
 					" /at/BROKER/ROUTE is any other route on one of them."},
 			Components: &huma.Components{
 				Schemas: huma.NewMapRegistry("#/components/schemas/", schemaName),

@@ -20,6 +20,7 @@ type DestinationsQuery struct {
 	Kinds      []string `query:"kind" enum:"queue,topic,temp-queue,temp-topic"`
 	Filter     string   `query:"filter" enum:"empty,nonEmpty,noConsumer,unconsumed"`
 	Advisories bool     `query:"advisories" doc:"Include the advisory topics."`
+	Own        bool     `query:"own" doc:"Only those that this login may read or write."`
 	Descending bool     `query:"descending"`
 
 	Sort string `query:"sort" enum:"name,size,inFlight,consumers,producers,enqueued,dequeued,forwarded,memoryBytes,backlog,oldestMs,storedBytes,inPerSecond,outPerSecond"` //nolint:lll // a tag cannot be wrapped
@@ -28,7 +29,7 @@ type DestinationsQuery struct {
 func (q *DestinationsQuery) model() operate.DestinationQuery {
 	out := operate.DestinationQuery{Search: q.Search, Filter: operate.Filter(q.Filter),
 		Advisories: q.Advisories, Sort: operate.SortKey(q.Sort), Descending: q.Descending,
-		Offset: q.Offset, Limit: q.Limit}
+		Offset: q.Offset, Limit: q.Limit, Own: q.Own}
 	for _, kind := range q.Kinds {
 		out.Kinds = append(out.Kinds, operate.Kind(kind))
 	}

@@ -82,7 +82,7 @@ func marshal(w io.Writer, value any) error {
 func (s *service) apply(ctx context.Context, r *applyRequest) (*huma.StreamResponse, error) {
 	ops, err := s.subject.Operations()
 	if err == nil {
-		err = manage.MayChange(ctx) // a stream could no longer report it by its status
+		err = manage.MayAct(ctx) // a stream could no longer report it by its status
 	}
 	if err != nil {
 		return nil, problemOf(err)

@@ -13,8 +13,13 @@ import (
 // Session describes the login of a request.
 type Session struct {
 	User     string `json:"user"` // "" without a login
-	ReadOnly bool   `json:"readOnly"`
+	ReadOnly bool   `json:"readOnly" doc:"It is not an administrator."`
 	Login    bool   `json:"login"` // the server asks for one
+	Operator bool   `json:"operator,omitempty" doc:"It may change what each destination's may says."`
+	Limited  bool   `json:"limited,omitempty" doc:"Some messages may be hidden from it."`
+	CanLogIn bool   `json:"canLogIn,omitempty" doc:"It has no login, and would see more with one."`
+	// Limits is nil for an administrator.
+	Limits *manage.OperatorLimits `json:"-"`
 	// SingleSignOn means that the login is a browser's session, which POST /sso/logout ends.
 	SingleSignOn bool `json:"singleSignOn,omitempty"`
 }
@@ -42,12 +47,20 @@ type masterQuery struct {
 	Master bool `query:"master" doc:"On a slave of a replicated store: ask its master."`
 }
 
+// sessionQuery documents a parameter that package web reads.
+type sessionQuery struct {
+	Login bool `query:"login" doc:"Answer with status 401 in place of a session that has canLogIn."`
+}
+
 func (s *service) addStatus() {
 	register(s, http.MethodGet, route{"/overview", "getOverview", "The state of the broker"},
 		func(ctx context.Context, _ *masterQuery) (*operate.Overview, error) { return s.overview(ctx) })
 	register(s, http.MethodGet, route{"/session", "getSession", "The user and role of this login"},
-		func(ctx context.Context, _ *struct{}) (Session, error) {
+		func(ctx context.Context, _ *sessionQuery) (Session, error) {
 			session, _ := ctx.Value(sessionKey{}).(Session)
+			if limits := manage.LimitsOf(ctx); limits != nil {
+				session.ReadOnly, session.Operator, session.Limited = true, limits.Acts, limits.Hides()
+			}
 			return session, nil
 		})
 	register(s, http.MethodGet, route{"/reasons", "listReasons", "The reason codes"},
@@ -60,8 +73,8 @@ func (s *service) addStatus() {
 			return all, nil
 		})
 	query(s, route{"/events", "listEvents", "Recent events, oldest first"},
-		func(_ context.Context, ops operations, q *eventsQuery) (manage.List[operate.Event], error) {
-			return ops.Events(q.After), nil
+		func(ctx context.Context, ops operations, q *eventsQuery) (manage.List[operate.Event], error) {
+			return ops.Events(ctx, q.After)
 		})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -39,7 +40,11 @@ func (s *service) addStream() {
 }
 
 func (s *service) stream(c huma.Context) {
-	frames, leave := s.sampler.join()
+	sampler := s.sampler
+	if manage.LimitsOf(c.Context()) != nil { // what it sees depends on its permissions
+		sampler = s.newSampler(context.WithoutCancel(c.Context()))
+	}
+	frames, leave := sampler.join()
 	defer leave()
 	for send := openStream(c); ; {
 		select {
@@ -90,11 +95,16 @@ func frame(event string, value any) []byte {
 // sampler asks the broker once for all readers of the stream, and only while there is one.
 type sampler struct {
 	service *service
+	asker   context.Context //nolint:containedctx // has the limits of the readers, and never ends
 
 	mu      sync.Mutex
 	readers []chan []byte
 	running *rungroup.Group   // nil without readers
 	latest  map[string][]byte // by event, for a reader that joins
+}
+
+func (s *service) newSampler(asker context.Context) *sampler {
+	return &sampler{service: s, asker: asker}
 }
 
 // join adds a reader. Its channel is closed if it falls behind.
@@ -131,7 +141,7 @@ func (s *sampler) remove(reader chan []byte) (idle *rungroup.Group) {
 // start begins the sampling. Each kind has its own goroutine, because the map waits for peers. A
 // sample that fails is left out.
 func (s *sampler) start() {
-	s.running, s.latest = rungroup.New(context.Background()), map[string][]byte{}
+	s.running, s.latest = rungroup.New(s.asker), map[string][]byte{}
 	s.each("overview", func(ctx context.Context) time.Duration {
 		overview, err := s.service.overview(ctx)
 		if err != nil {
@@ -153,12 +163,14 @@ func (s *sampler) start() {
 		return mapPeriod(network)
 	})
 	var after int64
-	if known := ops.Events(0); len(known) > 0 {
+	// This needs no limits, because it keeps only a number. So it cannot fail or wait.
+	if known, _ := ops.Events(context.Background(), 0); len(known) > 0 {
 		after = known[len(known)-1].Sequence
 	}
 	s.each("events", func(ctx context.Context) time.Duration {
 		var frames []byte
-		for _, e := range ops.Events(after) {
+		events, _ := ops.Events(ctx, after) // after a failure, the next sample has them
+		for _, e := range events {
 			frames, after = append(frames, frame("event", e)...), e.Sequence
 		}
 		if frames != nil {

@@ -36,7 +36,7 @@ const (
 
 func (h *handler) serveMessage(w http.ResponseWriter, r *http.Request, ops operate.Operations,
 ) error {
-	if err := manage.MayChange(r.Context()); err != nil { // consuming is a change too
+	if err := manage.MayAct(r.Context()); err != nil { // consuming is a change too
 		return err
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, MaxBodyBytes)
@@ -48,9 +48,14 @@ func (h *handler) serveMessage(w http.ResponseWriter, r *http.Request, ops opera
 		return h.receivers.unsubscribe(r.Context(), ownerOf(r))
 	}
 	d, err := destinationOf(r)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	ctx, err := ops.AsClient(r.Context(), client.FormatDestination(d), r.Method != http.MethodPost)
+	if err != nil {
+		return err
+	}
+	switch r = r.WithContext(ctx); {
 	case r.Method == http.MethodPost:
 		return send(w, r, ops, d, text)
 	case r.Method == http.MethodGet, r.Method == http.MethodDelete:

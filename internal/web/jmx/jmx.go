@@ -28,6 +28,7 @@ import (
 
 	"hopwire/internal/java/rmi"
 	"hopwire/internal/java/serial"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/web/mbean"
 )
@@ -43,8 +44,8 @@ const (
 
 // Operator is a client that has logged in.
 type Operator struct {
-	User     string // "" if the port has no logins
-	ReadOnly bool
+	User   string                 // "" if the port has no logins
+	Limits *manage.OperatorLimits // nil for an administrator
 	// NoOperations forbids even the operations that only read, such as browse.
 	NoOperations bool
 	// Valid reports whether the login is still admitted with the same permissions. It may be nil.

@@ -37,8 +37,8 @@ func (s *session) asOperator(ctx context.Context, from netip.AddrPort) context.C
 	if s.User != "" {
 		name = "user " + s.User + ", " + name
 	}
-	if s.ReadOnly {
-		ctx = manage.ReadOnly(ctx)
+	if s.Limits != nil {
+		ctx = manage.WithLimits(ctx, s.Limits)
 	}
 	return manage.WithOperator(ctx, name)
 }

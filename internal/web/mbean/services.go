@@ -199,7 +199,7 @@ var schedulerClass = &Class{Name: jmxPackage + "JobSchedulerView",
 		attr("ScheduledMessageCount", func(v *View) int { return int(v.counts().Scheduled) }),
 		attr("DelayedMessageCount", func(v *View) (n int) {
 			for _, j := range v.jobs() {
-				if j.Redelivery || j.Delay != "" && j.Delay != "0" {
+				if j.Redelivery || j.IsDelayed {
 					n++
 				}
 			}

@@ -98,9 +98,9 @@
     </transportConnectors>
   </broker>
 
-  <!-- The console, the API and the metrics. They ask for no login, so every user of this machine
-       can read and delete messages. To change that, start with the option http-users, or remove
-       this bean. Hopwire knows the bean by its id, and ActiveMQ skips an abstract bean. -->
+  <!-- The console, the API and the metrics. Every user of this machine can read and delete messages
+       there, unless the broker requires a login (above) or starts with the option http-users.
+       Hopwire knows the bean by its id, and ActiveMQ skips an abstract bean. -->
   <bean id="hopwireConsole" class="org.eclipse.jetty.server.ServerConnector" abstract="true">
     <property name="host" value="127.0.0.1"/>
     <property name="port" value="8161"/>
