@@ -105,6 +105,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.dests.Start(o.predeclared())
 	b.ingress.StartIDs()
 	b.transactions.RestoreWork(o.Stored.Records)
+	b.transactions.RestoreConsumers(o.Stored.Records)
 	b.channels.Restore(o.Stored.Records)
 	b.peers.Restore(o.Stored.Records)
 	b.network.RestoreRequests(b.journal, o.Stored.Records)

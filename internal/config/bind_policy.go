@@ -193,6 +193,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.MaxDestinations = n.int("maxDestinations")
 	e.BacklogWarningAge = n.millis("backlogWarningAge")
 	b.duplicateWindow(n, e)
+	b.keepConsumed(n, e)
 	e.MaxDeliveryAttempts = n.int("maxDeliveryAttempts")
 	e.ForgetsDeliveries = !n.bool("persistJMSRedelivered")
 	if n.has("maxPageSize") {

@@ -11,6 +11,7 @@ import "hopwire/internal/domain/message"
 // part of an MQTT session, "will" is an MQTT client's will, "owner" is the user of a durable
 // subscription, "xa" is the user of a prepared branch, "paused" is a paused queue, and "failures"
 // counts the failed deliveries of a message or lists the messages of a queue that had no delivery.
+// "xa-consumers" has the clients that have acknowledged messages in a prepared branch.
 // "retained-staged1" is a retained message of a commit that has not reached its topic yet.
 type Record struct {
 	Key     string

@@ -33,6 +33,8 @@ type Request struct {
 	To     message.Destination
 	// Durable, if not nil, names a durable subscription in place of Queue. It can only be listed.
 	Durable *network.DurableKey
+	// Consumed selects the consumed messages that Queue keeps. They can only be listed and copied.
+	Consumed bool
 
 	// A message is selected if it matches Selector, has one of IDs and passes Screen. Each may be nil.
 	Selector *selector.Selector
@@ -67,14 +69,11 @@ type Request struct {
 
 // Listed is a message in a queue.
 type Listed struct {
-	Message    *message.Message
-	Redelivery int32
-	State      State
-	Entry      uint64 // its sequence in the queue
-}
-
-func listedOf(e *queue.Entry) Listed {
-	return Listed{e.Message, e.RedeliveryCount(), stateOf(e), e.Seq}
+	Message     *message.Message
+	Redelivery  int32
+	State       State
+	Entry       uint64      // its sequence in the queue
+	Consumption Consumption // in the state Consumed
 }
 
 // State says whether somebody holds a message, which keeps an operator from changing it.
@@ -86,6 +85,7 @@ const (
 	InFlight         // delivered or forwarded, and not acknowledged
 	Transacted       // sent or acknowledged in an unfinished transaction
 	InDoubt          // a peer may have it
+	Consumed         // it is a copy that its queue keeps
 )
 
 func stateOf(e *queue.Entry) State {
@@ -111,7 +111,7 @@ func (h *Held) add(s State) {
 		h.Transacted++
 	case InDoubt:
 		h.InDoubt++
-	case Pending:
+	case Pending, Consumed:
 	}
 }
 
@@ -193,7 +193,11 @@ func errCountedEarlier(name message.Destination) error {
 // source returns the queue that the request is for, or nil.
 func (r *Request) source(dests *dest.Registry) *dest.Destination {
 	if r.Durable == nil {
-		return dests.Find(r.Queue)
+		d := dests.Find(r.Queue)
+		if r.Consumed && d != nil && d.KeepsConsumed() {
+			return d.Archive().Dest
+		}
+		return d
 	}
 	if s := dests.FindDurable(r.Durable.ClientID, r.Durable.Name); s != nil {
 		return s.Dest
@@ -216,11 +220,13 @@ func (r *Request) check(dests *dest.Registry) error {
 		return refuse("%s is a topic, and only a queue's messages can be selected", r.Queue)
 	case d == nil || d.Queue == nil:
 		return dests.NotFound(r.Queue)
+	case r.Consumed && r.checkConsumed(d) != nil:
+		return r.checkConsumed(d)
 	case !r.Cutoff.IsZero() && !r.Cutoff.IsOfSameQueue(new(dests.Cutoff(d))):
 		return errCountedEarlier(r.Queue)
 	case r.Action != Move && r.Action != Copy:
 		return nil
-	case r.To == r.Queue && r.Action == Copy:
+	case r.To == r.Queue && r.Action == Copy && !r.Consumed:
 		return refuse("%s is both the source and the target; name another target", r.To)
 	case r.To.IsTemp() || r.To.IsAdvisory() || r.To.IsComposite() || r.To.IsPattern():
 		return refuse("the target %s must be one ordinary queue or topic", r.To)

@@ -48,6 +48,7 @@ type Scan struct {
 
 	transfer
 	pace
+	replay
 }
 
 // Apply starts a request, and calls done when its effect is durable. After an error the result
@@ -65,8 +66,9 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	d := r.source(a.dests)
 	s := &Scan{Request: r, a: a, d: d, view: r.browser(d.Queue), done: done,
 		screened: map[uint64]bool{}}
-	// With the index, Examined would count the matches among the messages that a Permit hides.
-	if r.Selector != nil && r.Screen == nil && r.Permit == nil {
+	// With the index, Examined would count the matches among the messages that a Permit hides. That
+	// of consumed messages would stay in memory.
+	if r.Selector != nil && r.Screen == nil && r.Permit == nil && !r.Consumed {
 		s.view.Select(r.Selector)
 	}
 	s.wholeQueue = r.selectsAll()
@@ -76,7 +78,11 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	}
 	a.scans = append(a.scans, s)
 	d.Pin()
-	s.askNeighbours(s.run)
+	if r.Consumed {
+		s.beginConsumed()
+	} else {
+		s.askNeighbours(s.run)
+	}
 	return s
 }
 
@@ -212,7 +218,7 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 		s.Skip--
 		return nil, false
 	case s.Action == List:
-		s.satisfied = !s.Visit(listedOf(e))
+		s.satisfied = !s.Visit(s.listed(e))
 		return nil, !s.satisfied
 	case state != Pending && !s.appliesToHeld(e):
 		s.out.add(state)
@@ -279,7 +285,7 @@ func (s *Scan) read(from, to uint64) {
 			s.readAt = rt.Mono()
 			if len(page) > 0 && !s.d.Gone { // only an empty page means that nothing follows
 				s.to = uint64(page[len(page)-1].Next())
-				s.page = s.d.Entries(page)
+				s.page = s.entriesOf(page)
 				s.view.Index(from, s.page)
 			}
 			s.run()
@@ -287,7 +293,7 @@ func (s *Scan) read(from, to uint64) {
 }
 
 func (s *Scan) leavePage() {
-	if s.allTaken {
+	if s.allTaken && !s.Consumed {
 		s.d.Queue.MarkAbsent(s.from, s.to)
 	}
 	s.view.Advance(s.to)
@@ -303,6 +309,7 @@ func (s *Scan) summary() string {
 }
 
 func (s *Scan) finish() {
+	s.leaveArchive()
 	if s.failure != nil {
 		text := s.summary() + "; the other messages remain, because " + s.failure.Error()
 		s.end(text, message.Errorf(message.KindOf(s.failure), "%s %s", s.d.Name, text))
@@ -319,6 +326,7 @@ func (s *Scan) end(text string, err error) {
 	s.ended = true
 	lists.Remove(&s.a.scans, s)
 	s.d.Unpin()
+	s.leaveArchive()
 	if s.endRead != nil {
 		s.endRead()
 		s.endRead, s.page = nil, nil

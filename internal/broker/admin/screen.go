@@ -50,7 +50,7 @@ func (s *Scan) screen(entries []*queue.Entry) {
 			e = s.d.Queue.InMemory(e.Seq)
 		}
 		if e != nil && s.selects(e) {
-			x := listedOf(e)
+			x := s.listed(e)
 			x.Message = x.Message.Clone()
 			batch = append(batch, x)
 			sequences, bytes = append(sequences, e.Seq), bytes+e.Message.Size()

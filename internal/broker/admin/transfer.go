@@ -149,10 +149,12 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 		sender, _ = e.Arrival.(journal.Waiter)
 	}
 	switch {
-	case s.releases(): // The queue's mirror or composite has made its copies already.
+	case to.Name == s.Queue: // The queue's mirror or composite has made its copies already.
 		m.OriginalDestination = e.Message.OriginalDestination
 		m.SetOrigin(e.Message.Origin())
-		m.RedeliveryCounter = e.RedeliveryCount()
+		if s.releases() {
+			m.RedeliveryCounter = e.RedeliveryCount()
+		}
 		s.a.dests.MarkCopied(m)
 		to.Put(m, sender)
 	case s.Action == Retry && to.Name.IsTopic():
@@ -177,6 +179,10 @@ func (s *Scan) readdressed(old *message.Message, to message.Destination) *messag
 		m.SetOrigin(nil)
 	case m.OriginalDestination.IsZero():
 		m.OriginalDestination = s.Queue
+	}
+	if s.Consumed {
+		m.Producer = old.ID.Producer
+		m.Expiration = 0
 	}
 	s.a.ingress.Stamp(m, false)
 	// Unlike the sequence of Runtime.NewMessageID, a broker sequence is not reused after a restart.

@@ -216,6 +216,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 			c.acknowledged(x)
 			if d := c.settle(x); d != nil {
 				d.CountDeparture(traffic.Exit{How: traffic.Consumed}, 1)
+				c.keep(d, x.Ref)
 				d.Acknowledge(x.Ref)
 			}
 		})
@@ -229,6 +230,18 @@ func (c *Consumer) acknowledged(x *delivery) {
 	if t := c.m.rt.Trace; t.Wants(x.Message) {
 		t.Record(x.Message, trace.Step{Kind: trace.Acknowledged, Dest: x.Destination, Party: c.Label()})
 	}
+}
+
+// keep stores a copy of an entry that the consumer has acknowledged, if its queue asks for that.
+func (c *Consumer) keep(d *dest.Destination, e *queue.Entry) {
+	if d.KeepsConsumed() && !c.forwards() {
+		d.Keep(e.Message, e.RedeliveryCount(), c.conn.ClientID)
+	}
+}
+
+// forwards reports whether the consumer only takes messages to another broker.
+func (c *Consumer) forwards() bool {
+	return c.conn.IsBridge || c.info.NetworkSubscription || isDrain(c.conn)
 }
 
 // settle handles a delivery that leaves the window for good. It counts a topic message as dequeued,
@@ -284,6 +297,7 @@ func (c *Consumer) Commit(tx Transaction, f func(dest.Ref)) {
 		c.acknowledged(x)
 		if d := c.settle(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
 			x.Ref.HandTo(tx)
+			c.keep(d, x.Ref)
 			f(dest.Ref{Dest: d, Entry: x.Ref})
 		}
 	})

@@ -66,7 +66,8 @@ type Destination struct {
 	emptyReads       int // in a row, that should have found messages
 	spilled          spilled
 	quotas           quotas
-	attached         []any // see Attachment
+	archive          *Archive // nil until a consumed message is kept or looked for
+	attached         []any    // see Attachment
 
 	bySelector selectorIndexes
 	fanOut     *fanOut          // nil unless it is a virtual destination

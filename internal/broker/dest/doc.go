@@ -9,6 +9,9 @@
 // A durable subscription is a queue that cannot be found by name (Durable). It therefore has the
 // same prefetch, expiry, dead letter and explain behaviour as any queue.
 //
+// With keepConsumed, a queue has an Archive: another hidden queue, with copies of the messages that
+// its clients have consumed.
+//
 // When memory is short, durable messages are evicted and later paged back in from the store, and
 // non-persistent messages are spilled to the TempStore. A Quota limits what destinations keep in
 // the store.

@@ -93,6 +93,8 @@ type FlowControl interface {
 	DropReason(q *Destination, stored bool) message.Reason
 	// TempReady releases the replies that wait for a temporary destination.
 	TempReady(name message.Destination)
+	// StoreLimitBytes returns storeUsage, or 0 for no limit.
+	StoreLimitBytes() int64
 }
 
 // Router is implemented by package topicroutes.

@@ -92,6 +92,7 @@ type Registry struct {
 	virtual       virtualState
 	temps         temps
 	eviction      eviction
+	archives      archives
 	recoveryBytes int64 // kept by topics for retroactive consumers
 	indexBytes    int64 // of the queues' indexes
 	stamp         int64 // see Seniority
@@ -117,6 +118,7 @@ func New(rt *core.Runtime, j *journal.Journal, c Config) *Registry {
 		sharedQuotas: map[*policy.StoreFilter]*Quota{},
 	}
 	r.Temp = newTempStore(r)
+	r.archives.r = r
 	r.Events.Dispatched.Add(r.countEnqueueTime)
 	return r
 }
@@ -149,8 +151,9 @@ func (r *Registry) Restore(headers []store.Header,
 	for i := range headers {
 		h := &headers[i]
 		r.journal.SkipID(h.ID)
-		switch {
+		switch _, isKept := h.KeptOf(); {
 		case h.Prepared != nil: // package txn restores these
+		case isKept: // restoreArchives needs their queues
 		case h.Destination.IsTemp(): // its owner is gone
 			r.journal.DropDestination(h.ID)
 		case h.Subscription != nil:
@@ -159,6 +162,7 @@ func (r *Registry) Restore(headers []store.Header,
 			r.journal.Restore(&r.register(h.Destination, h.ID).State, h, expired)
 		}
 	}
+	r.restoreArchives(headers)
 	r.durables.earlierRuns = uint64(r.rt.Sequence())
 	return headers
 }
@@ -199,6 +203,7 @@ func (r *Registry) Start(predeclared []message.Destination) {
 	r.restoreSelectors()
 	r.scheduleExpiry()
 	r.scheduleOfflineCheck()
+	r.archives.start()
 }
 
 // Policies returns the destination policies.

@@ -90,6 +90,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 		r.journal.DropDestination(d.ID)
 	}
 	r.Temp.drop(d)
+	d.dropArchive()
 	r.hooks.Flow.RefuseBlocked(d)
 	r.recoveryBytes -= d.RecoveryBytes()
 	if d.Queue != nil {

@@ -284,9 +284,14 @@ func (in *Ingress) OverStorePercent(percent int) bool {
 	if limit <= 0 {
 		return false
 	}
+	return float64(in.StoreUsedBytes()) >= float64(limit)/100*float64(percent)
+}
+
+// StoreUsedBytes returns what counts towards storeUsage.
+func (in *Ingress) StoreUsedBytes() int64 {
 	// Jobs have their own limit. If they counted here, they could keep each other from firing.
-	used := in.journal.Storage().Space().UsedBytes + in.journal.PendingBytes() - in.journal.JobBytes()
-	return float64(used) >= float64(limit)/100*float64(percent)
+	exempt := in.journal.JobBytes() + in.dests.KeptBytes()
+	return max(0, in.journal.Storage().Space().UsedBytes+in.journal.PendingBytes()-exempt)
 }
 
 // SetStoreLimit changes storeUsage.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 )
@@ -69,4 +70,18 @@ func (t *DeadLetterTargets) SharedIn(d message.Destination) (targets []message.D
 		}
 	}
 	return targets
+}
+
+// deadLetterQueuesOf returns the other queues in which the dead letters of a queue arrive.
+func (in *Inspector) deadLetterQueuesOf(d *dest.Destination) []message.Destination {
+	target := d.Policy.DeadLetter.Target(d.Name, "")
+	if !d.IsPlainQueue() || target.IsZero() {
+		return nil
+	}
+	all := []message.Destination{target}
+	if in.Dests.Virtual().Forwards(target) {
+		all = in.Dests.Expand(target)
+	}
+	return slices.DeleteFunc(all,
+		func(name message.Destination) bool { return name.Kind != message.Queue || name == d.Name })
 }

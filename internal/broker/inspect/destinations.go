@@ -99,6 +99,9 @@ type DestinationDetail struct {
 	DestinationStatus
 	Load
 	Cutoff           dest.Cutoff
+	Kept             dest.KeptStatus
+	KeptCutoff       dest.Cutoff
+	DeadLetterQueues []message.Destination // those that get the dead letters of a queue
 	MemoryBytes      int64
 	MemoryLimitBytes int64 // its own, or else the broker's
 	Durables         int
@@ -126,6 +129,9 @@ func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 		x.GetsDeadLetters = len(deadLetters.Sources(name)) > 0
 		x.Load = in.loadOf(d)
 		x.Cutoff = in.Dests.Cutoff(d)
+		x.Kept = d.KeptStatus()
+		x.KeptCutoff = d.KeptCutoff()
+		x.DeadLetterQueues = in.deadLetterQueuesOf(d)
 		if x.OldestAtLeast {
 			d.ReadOldest()
 		}

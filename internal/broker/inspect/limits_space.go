@@ -160,8 +160,7 @@ func (j *judge) storeLimits(users *spaceUsers) []Limit {
 		return nil
 	}
 	space, limit := j.Journal.Storage().Space(), j.Ingress.StoreLimitBytes()
-	// Flow control counts the same way; see Ingress.OverStoreLimit.
-	used := max(0, space.UsedBytes+j.Journal.PendingBytes()-j.Journal.JobBytes())
+	used := j.Ingress.StoreUsedBytes()
 	all := users.row(StoreLimit, used, limit)
 	if users.largest != nil && limit > 0 && all.Percent() >= describedPercent {
 		all.Users = j.storeUsers().Text

@@ -67,6 +67,7 @@ type Journal struct {
 	held    batch // waits for space in the store
 	retry   retry
 	reviews reviews
+	kept    keptWrites
 
 	busy    bool       // a batch is in flight
 	ops     []store.Op // of that batch
@@ -184,6 +185,7 @@ func (j *Journal) Flush() {
 	j.touched = nil
 	j.reads = nil
 	j.busy = true
+	j.kept.bytes = 0
 	j.reviews.writeBegan = j.rt.Mono()
 	j.storage.Commit(&store.Batch{Ops: j.ops, Bytes: bytes}, func(err error) {
 		j.answered(&b, touched, err)

@@ -138,6 +138,16 @@ func (r *retry) queueHead(d *State) (head store.Seq, nonEmpty bool) {
 
 // refused takes back a batch that the store had no space for.
 func (j *Journal) refused(b batch, err error) {
+	later := j.next
+	j.next = batch{}
+	j.next.join(b)
+	j.retainLogs(&j.next)
+	j.reconcile(later.groups)
+	j.next.join(later)
+	if j.omitKept() {
+		j.Hurry()
+		return // the rest may fit without the copies of consumed messages
+	}
 	r := &j.retry
 	if r.delay == 0 {
 		j.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.StoreFull,
@@ -149,18 +159,13 @@ func (j *Journal) refused(b batch, err error) {
 		r.timer = true
 		j.rt.After(r.delay, func() { r.timer, r.due = false, true })
 	}
-	later := j.next
-	j.next = batch{}
-	j.next.join(b)
-	j.retainLogs(&j.next)
-	j.reconcile(later.groups)
-	j.next.join(later)
 	j.holdPuts()
 	j.host.BatchRefused()
 }
 
 // accepted updates the retry state after a successful batch.
 func (j *Journal) accepted() {
+	j.kept.refused = false
 	switch {
 	case j.retry.delay == 0:
 	case j.held.empty():

@@ -18,6 +18,8 @@ type State struct {
 	Gone  bool         // the destination has been removed
 	// Record is set if the destination is the queue of a durable subscription.
 	Record *store.Subscription
+	// Kept is set if the destination holds the consumed messages of the queue Name.
+	Kept *KeptState
 	// Producers holds the sequence windows of local producers. It is nil until the first send.
 	Producers  *audit.Producers
 	Forwarding Forwarding
@@ -238,6 +240,9 @@ func (f *Forwarding) stored(band int) (out map[message.BrokerID]store.Seq) {
 func (d *State) header(h *store.Header) {
 	*h = store.Header{ID: d.ID, Destination: d.Name, Reserved: store.Seq(d.reserved),
 		Count: d.count, Bytes: d.bytes, Subscription: d.Record}
+	if d.Kept != nil {
+		h.Destination = d.Kept.StoredAs
+	}
 	q := d.Queue
 	if q == nil {
 		return

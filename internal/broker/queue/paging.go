@@ -135,6 +135,22 @@ func (q *Queue) forgetDeleted() {
 	maps.DeleteFunc(q.taken, func(_ uint64, deleted bool) bool { return deleted })
 }
 
+// AddPagedOut appends a stored entry that is never in memory, and returns its sequence. It is for
+// a queue without subscriptions.
+func (q *Queue) AddPagedOut() uint64 {
+	seq := q.plain.next
+	q.plain.next++
+	q.pagedOut = q.pagedOut.add(seq, seq+1)
+	q.pagedOutCount++
+	return seq
+}
+
+// DropPagedOut removes n entries of AddPagedOut. None with a sequence less than below remains.
+func (q *Queue) DropPagedOut(below uint64, n int64) {
+	q.pagedOut = q.pagedOut.cut(0, below)
+	q.pagedOutCount -= n
+}
+
 // MarkAbsent records that there are no readable paged-out entries with from <= seq < to.
 func (q *Queue) MarkAbsent(from, to uint64) {
 	q.pagedOut = q.pagedOut.cut(from, to)

@@ -77,6 +77,9 @@ type branch struct {
 	acked      int            // messages that it has acknowledged
 	withheld   []store.AckRef // those of them that were acknowledged in the previous run
 
+	consumers []consumerAcks    // of queues with keepConsumed; see xa_kept.go
+	toKeep    []withheldMessage // read for the commit
+
 	identified     []dest.Withheld // see identifyWithheld
 	identifying    bool            // until all of those have been read
 	whenIdentified func()          // continues a commit or rollback that waits for that; may be nil
@@ -370,6 +373,7 @@ func (tx *Tx) prepare(done func(vote int32, err error)) {
 		m.journal.PutPrepared(x.storeID, &store.Prepared{ID: tx.id, Time: x.preparedAt, Acks: acks,
 			Ahead: tx.spill.len(), Resent: x.resent}, messages)
 		tx.storeWork()
+		tx.storeConsumers()
 		m.journal.WhenDurable(func() {
 			if x.state == branchPreparing {
 				tx.prepared()

@@ -74,7 +74,7 @@ func (tx *Tx) complete(commit bool, done func(error)) {
 		x.runDeferred()
 	}
 	x.reading = true
-	tx.readBack(func(sends []*ingress.Send, err error) {
+	commitSends := func(sends []*ingress.Send, err error) {
 		x.reading = false
 		switch {
 		case err != nil:
@@ -85,7 +85,8 @@ func (tx *Tx) complete(commit bool, done func(error)) {
 		default:
 			tx.commitRead(sends, completed, failed)
 		}
-	})
+	}
+	tx.readToKeep(func() { tx.readBack(commitSends) })
 }
 
 // commitRead commits a branch whose messages have been read back, as soon as their destinations'
@@ -208,6 +209,7 @@ func (tx *Tx) sendsLeft() int64 {
 func (tx *Tx) dropStored() {
 	if id := tx.branch.storeID; id != 0 {
 		tx.m.journal.DropDestination(id)
+		tx.dropConsumers()
 	}
 }
 

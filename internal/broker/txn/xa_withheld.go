@@ -20,27 +20,39 @@ const identifyEntries = 256
 // identifyWithheld reads the branch's messages of durable subscriptions. A subscriber that has
 // moved may get copies of them from other brokers, and must recognise those.
 func (tx *Tx) identifyWithheld() {
+	x := tx.branch
+	x.identifying = true
+	isDurable := func(d *dest.Destination) bool { return d.Durable != nil }
+	tx.readWithheld(tx.withheldIn(isDurable), tx.identified, func() {
+		x.identifying = false
+		if x.whenIdentified != nil {
+			x.whenIdentified()
+		}
+	})
+}
+
+// withheldIn returns the sorted references to the withheld messages of some destinations.
+func (tx *Tx) withheldIn(selects func(*dest.Destination) bool) []store.AckRef {
 	refs := slices.DeleteFunc(slices.Clone(tx.branch.withheld), func(ref store.AckRef) bool {
-		return tx.m.dests.ByID(ref.Dest).Durable == nil
+		d := tx.m.dests.ByID(ref.Dest)
+		return d == nil || !selects(d)
 	})
 	slices.SortFunc(refs, func(a, b store.AckRef) int {
 		return cmp.Or(cmp.Compare(a.Dest, b.Dest), cmp.Compare(a.Seq, b.Seq))
 	})
-	tx.identify(refs)
+	return refs
 }
 
-// identify reads the messages of sorted references, a page at a time.
-func (tx *Tx) identify(refs []store.AckRef) {
-	x, m := tx.branch, tx.m
-	x.identifying = len(refs) > 0
-	if !x.identifying {
-		if x.whenIdentified != nil {
-			x.whenIdentified()
-		}
+// readWithheld reads the messages of sorted references, a page at a time. It calls visit with each
+// that is readable, and then done.
+func (tx *Tx) readWithheld(refs []store.AckRef, visit func(store.AckRef, *message.Message),
+	done func()) {
+	if len(refs) == 0 {
+		done()
 		return
 	}
-	first := refs[0]
-	n := 1 // the references to the same subscription
+	m, first := tx.m, refs[0]
+	n := 1 // the references to the same destination
 	for n < len(refs) && refs[n].Dest == first.Dest {
 		n++
 	}
@@ -52,18 +64,18 @@ func (tx *Tx) identify(refs []store.AckRef) {
 				tx.id.String() + " has acknowledged: " + err.Error()})
 		}
 		if err != nil || len(page) == 0 {
-			tx.identify(refs[n:])
+			tx.readWithheld(refs[n:], visit, done)
 			return
 		}
-		done := 0
+		read := 0
 		for i := range page {
-			for ; done < n && refs[done].Seq < page[i].Next(); done++ {
-				if refs[done].Seq == page[i].Seq && page[i].Message != nil {
-					tx.identified(refs[done], page[i].Message)
+			for ; read < n && refs[read].Seq < page[i].Next(); read++ {
+				if refs[read].Seq == page[i].Seq && page[i].Message != nil {
+					visit(refs[read], page[i].Message)
 				}
 			}
 		}
-		tx.identify(refs[done:])
+		tx.readWithheld(refs[read:], visit, done)
 	})
 }
 
@@ -82,6 +94,7 @@ func (tx *Tx) deleteStored() {
 			tx.m.journal.Delete(&d.State, ref.Seq, ref.Expiration, ref.Size)
 		}
 	}
+	tx.keepWithheld()
 	for _, w := range tx.branch.identified {
 		tx.m.dests.Events.WithheldConsumed.Notify(w)
 	}

@@ -291,6 +291,12 @@ var policyAttributes = []Attribute{
 		"spare space; a destination's first three are kept even after that, if they fit").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
+	attr("keepConsumed", Millis, "0", Supported, "how long a queue keeps the persistent messages "+
+		"that clients have consumed, for hopwire browse --consumed and hopwire copy --consumed. 0 "+
+		"turns it off, and deletes those that are kept").own().from(0),
+	attr("keepConsumedLimit", Size, "0", Supported, "the consumed messages that each matching queue "+
+		"may keep. Beyond it the oldest are deleted. With 0, only the store's space limits them").
+		own().from(0),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,
 		"how long a queue waits before its first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Supported,

@@ -69,6 +69,10 @@ type Entry struct {
 	// ChecksCopiedIDs is set by deliverCopiedIds="false". An id that a consumer has copied from a
 	// received message then counts like a producer's id.
 	ChecksCopiedIDs bool
+	// KeepConsumed is how long a queue keeps the persistent messages that its clients have consumed;
+	// default 0, not at all. KeepConsumedLimitBytes limits their size; default 0, no limit of its own.
+	KeepConsumed           time.Duration
+	KeepConsumedLimitBytes int64
 	// ForgetsDeliveries is set by an explicit persistJMSRedelivered="false". As in ActiveMQ, no
 	// message is then marked as redelivered after a restart.
 	ForgetsDeliveries bool

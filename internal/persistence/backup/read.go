@@ -325,7 +325,12 @@ func (x *reader) finish() {
 		case record.RoleLog:
 			continue
 		case record.RoleQueue:
-			s.Queues++
+			if _, isKept := d.header.KeptOf(); isKept {
+				s.Messages -= d.count
+				s.Consumed += d.count
+			} else {
+				s.Queues++
+			}
 		case record.RoleSubscription:
 			s.Subscriptions++
 		case record.RolePrepared:

@@ -21,6 +21,7 @@ type Summary struct {
 	Messages                       int64
 	Queues, Subscriptions          int64
 	Branches, Jobs, Records, Dedup int64
+	Consumed                       int64 // the messages of keepConsumed, which Messages leaves out
 	// Losses lists the first maxLosses losses. LossCount counts them all.
 	Losses    []Loss
 	LossCount int64
@@ -56,7 +57,7 @@ func (s *Summary) String() string {
 	for _, part := range []struct {
 		count int64
 		noun  string
-	}{{s.Queues, "queue"}, {s.Subscriptions, "durable subscription"},
+	}{{s.Queues, "queue"}, {s.Subscriptions, "durable subscription"}, {s.Consumed, "consumed message"},
 		{s.Branches, "prepared transaction"}, {s.Jobs, "scheduled message"},
 		{s.Records, "retained or MQTT record"}, {s.Dedup, "duplicate-detection record"}} {
 		if part.count > 0 {
@@ -67,7 +68,9 @@ func (s *Summary) String() string {
 }
 
 func nameOf(h *store.Header) string {
-	switch {
+	switch queue, isKept := h.KeptOf(); {
+	case isKept:
+		return "consumed of " + queue.String()
 	case h.Prepared != nil:
 		return "transaction " + h.Prepared.ID.String()
 	case h.Subscription != nil:

@@ -133,6 +133,8 @@ func otherValues(e *policy.Entry) []value {
 		flag("sendReusedIdToDLQ", e.ReusedIDs != policy.DropReusedIDs).
 			or(e.ReusedIDs == policy.KeepSomeReusedIDs, "while the dead letter queue has spare space"),
 		flag("deliverCopiedIds", !e.ChecksCopiedIDs),
+		duration("keepConsumed", e.KeepConsumed).or(e.KeepConsumed == 0, "off"),
+		limit("keepConsumedLimit", e.KeepConsumedLimitBytes),
 		flag("enableAudit", e.EnableAudit),
 		number("maxProducersToAudit", e.MaxProducersToAudit),
 		number("maxQueueAuditDepth", e.MaxQueueAuditDepth),

@@ -197,7 +197,7 @@ func (p *Plugin) inUse(d *dest.Destination) bool {
 	}
 	if d.Gone || d.Durable != nil || d.Name.IsTemp() && !d.Temp.CreatedBySend ||
 		d.ProducerCount+d.BrowserCount > 0 || p.host.Consumers.HasPulls(d) ||
-		d.StoredCount() > 0 || d.KeepsForRecovery() ||
+		d.StoredCount() > 0 || d.KeepsForRecovery() || d.HasKept() ||
 		(d.Queue != nil && (d.Queue.Len()+d.Queue.Withheld() > 0 || d.Queue.Suspended())) {
 		return true
 	}

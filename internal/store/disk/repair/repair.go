@@ -337,7 +337,9 @@ func (r *repairer) reportLostKinds() {
 
 // nameOf returns a destination's name for the report.
 func nameOf(h *store.Header) string {
-	switch {
+	switch queue, isKept := h.KeptOf(); {
+	case isKept:
+		return "consumed of " + queue.String()
 	case h.Prepared != nil:
 		return "transaction " + h.Prepared.ID.String()
 	case h.Subscription != nil:
