@@ -27,7 +27,7 @@ func (mg *management) Browse(ctx context.Context, r operate.BrowseRequest) (*ope
 		return nil, err
 	}
 	if !request.Queue.IsZero() {
-		if request.Cutoff, err = mg.cutoffOf(ctx, request.Queue); err != nil {
+		if request.Cutoff, err = mg.cutoffOf(ctx, request.Queue, r.Consumed); err != nil {
 			return nil, err
 		}
 	}
@@ -58,6 +58,7 @@ func (mg *management) Browse(ctx context.Context, r operate.BrowseRequest) (*ope
 		return nil, err
 	}
 	page.Total = total
+	page.Consumed = r.Consumed
 	page.Cutoff = request.Cutoff.String()
 	inflateBytes := operate.MaxBrowseBytes
 	for i := range listed {
@@ -139,6 +140,7 @@ func parseBrowse(r operate.BrowseRequest) (out admin.Request, err error) {
 		out.Durable = &network.DurableKey{ClientID: r.ClientID, Name: r.Subscription}
 	case r.RetainedOf == "" && r.Job == "":
 		out.Queue, err = parseSingleName(r.Queue)
+		out.Consumed = r.Consumed
 	}
 	if err == nil && r.Entry != "" {
 		out.Entries, err = parseEntries([]string{r.Entry})

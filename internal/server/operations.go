@@ -205,6 +205,7 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	if r.Rate > 0 {
 		out.Interval = time.Duration(float64(time.Second) / r.Rate)
 	}
+	out.Consumed = r.Consumed
 	if r.Action == operate.Move || r.Action == operate.Copy {
 		out.To, err = parseSingleName(r.To)
 	}
@@ -251,9 +252,13 @@ func parseEntries(texts []string) (entries map[uint64]bool, err error) {
 	return entries, nil
 }
 
-// cutoffOf returns the present cutoff of a queue, or zero if there is no such queue.
-func (mg *management) cutoffOf(ctx context.Context, queue message.Destination,
+// cutoffOf returns the present cutoff of a queue or of its consumed messages, or zero if there is
+// no such queue.
+func (mg *management) cutoffOf(ctx context.Context, queue message.Destination, ofConsumed bool,
 ) (dest.Cutoff, error) {
+	if ofConsumed {
+		return readLoop(ctx, mg.b, func() dest.Cutoff { return mg.b.core.ConsumedCutoff(queue) })
+	}
 	return readLoop(ctx, mg.b, func() dest.Cutoff { return mg.b.core.Cutoff(queue) })
 }
 

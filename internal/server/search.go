@@ -19,7 +19,7 @@ func (mg *management) Search(ctx context.Context, r operate.SearchRequest,
 	}
 	if r.Cutoff == "" {
 		queue, _ := parseSingleName(r.Queue) // eachMessage reports an invalid name
-		cutoff, err := mg.cutoffOf(ctx, queue)
+		cutoff, err := mg.cutoffOf(ctx, queue, r.Consumed)
 		if err != nil {
 			return nil, err
 		}
@@ -70,6 +70,7 @@ func (mg *management) eachMessage(ctx context.Context, r operate.SearchRequest,
 		return nil, err
 	}
 	request.Action = admin.List
+	request.Consumed = r.Consumed
 	// The screen selects nothing, so the request needs no Visit.
 	return mg.scan(ctx, request, func(x admin.Listed) bool { visit(x); return false }, progress)
 }

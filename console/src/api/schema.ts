@@ -30,11 +30,11 @@ export interface Queries {
     response: AllPageJob;
   };
   "all/messages": {
-    request: { bodyBytes?: number; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
+    request: { bodyBytes?: number; consumed?: boolean; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
     response: AllMessagePage;
   };
   "all/messages/search": {
-    request: { Accept?: string; cutoff?: string; cutoffs?: string[]; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; local?: boolean; maxSequence?: number; maxSequences?: string[]; queue: string; selector?: string; };
+    request: { Accept?: string; anywhere?: boolean; consumed?: boolean; cutoff?: string; cutoffs?: string[]; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; local?: boolean; maxSequence?: number; maxSequences?: string[]; origin?: string; queue: string; selector?: string; };
     response: AllSearchResult;
   };
   "all/producers": {
@@ -98,7 +98,7 @@ export interface Queries {
     response: Location;
   };
   "messages": {
-    request: { bodyBytes?: number; entry?: string; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
+    request: { bodyBytes?: number; consumed?: boolean; entry?: string; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
     response: MessagePage;
   };
   "messages/durable": {
@@ -114,7 +114,7 @@ export interface Queries {
     response: MessagePage;
   };
   "messages/search": {
-    request: { Accept?: string; cutoff?: string; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; maxSequence?: number; queue: string; selector?: string; };
+    request: { Accept?: string; consumed?: boolean; cutoff?: string; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; maxSequence?: number; origin?: string; queue: string; selector?: string; };
     response: SearchResult;
   };
   "network": {
@@ -383,6 +383,7 @@ export interface AllDestination {
   getsDeadLetters?: boolean;
   inFlight: number;
   inPerSecond: number;
+  kept?: Kept;
   kind: string;
   may?: Uses;
   memoryBytes: number;
@@ -493,6 +494,8 @@ export interface AllMatch {
   before: string;
   bodyType: string;
   broker: string;
+  consumed?: Consumption;
+  deadLetterQueue?: string;
   entry?: string;
   id: string;
   length: number;
@@ -505,6 +508,7 @@ export interface AllMessage {
   arrivedMs: number;
   body: Body;
   broker: string;
+  consumed?: Consumption;
   correlationId?: string;
   destination: string;
   entry?: string;
@@ -528,6 +532,7 @@ export interface AllMessage {
 export interface AllMessagePage {
   brokers: AllShare[];
   complete: boolean;
+  consumed?: boolean;
   crossed?: number;
   cutoffs?: string[];
   items: AllMessage[];
@@ -539,6 +544,7 @@ export interface AllMessagePage {
 
 export interface AllMessageRequest {
   action: string;
+  consumed?: boolean;
   cutoff?: string;
   cutoffs?: string[];
   dryRun?: boolean;
@@ -551,6 +557,7 @@ export interface AllMessageRequest {
   limit?: number;
   maxSequence?: number;
   maxSequences?: string[];
+  origin?: string;
   queue: string;
   rate?: number;
   selector?: string;
@@ -679,8 +686,10 @@ export interface AllRemovedPart {
 }
 
 export interface AllSearchResult {
+  anywhere?: boolean;
   brokers: AllSearchShare[];
   complete: boolean;
+  consumed?: boolean;
   crossed?: number;
   cutoffs?: string[];
   examined: number;
@@ -871,6 +880,12 @@ export interface ConsumerRate {
   who: string;
 }
 
+export interface Consumption {
+  atMs: number;
+  broker: string;
+  clientId: string;
+}
+
 export interface Counts {
   advisories: number;
   consumers: number;
@@ -970,6 +985,7 @@ export interface DestinationDetail {
   getsDeadLetters?: boolean;
   inFlight: number;
   inPerSecond: number;
+  kept?: Kept;
   kind: string;
   may?: Uses;
   memoryBytes: number;
@@ -1236,6 +1252,17 @@ export interface Job {
   repeat?: string;
 }
 
+export interface Kept {
+  bytes: number;
+  cutoff?: string;
+  evicted: number;
+  limitBytes: number;
+  messages: number;
+  oldestAtMs: number;
+  omitted: number;
+  periodMs: number;
+}
+
 export interface Keys {
   backlogs: number[];
   names: string[];
@@ -1356,6 +1383,7 @@ export interface Match {
   arrivedMs: number;
   before: string;
   bodyType: string;
+  consumed?: Consumption;
   entry?: string;
   id: string;
   length: number;
@@ -1434,6 +1462,7 @@ export interface MergedFinding {
 export interface Message {
   arrivedMs: number;
   body: Body;
+  consumed?: Consumption;
   correlationId?: string;
   destination: string;
   entry?: string;
@@ -1455,6 +1484,7 @@ export interface Message {
 }
 
 export interface MessagePage {
+  consumed?: boolean;
   cutoff?: string;
   items: Message[];
   more: boolean;
@@ -1463,6 +1493,7 @@ export interface MessagePage {
 
 export interface MessageRequest {
   action: string;
+  consumed?: boolean;
   cutoff?: string;
   dryRun?: boolean;
   entries?: string[];
@@ -1473,6 +1504,7 @@ export interface MessageRequest {
   ignoreCase?: boolean;
   limit?: number;
   maxSequence?: number;
+  origin?: string;
   queue: string;
   rate?: number;
   selector?: string;
@@ -1569,6 +1601,7 @@ export interface Permissions {
 
 export interface Policy {
   alwaysRetroactive: boolean;
+  deadLetterQueues?: string[];
   maxBrowsePageSize: number;
   prioritized: boolean;
   producerFlowControl: boolean;
@@ -1699,6 +1732,7 @@ export interface Sampling {
 }
 
 export interface SearchResult {
+  consumed?: boolean;
   cutoff?: string;
   examined: number;
   groups: DeadLetterGroup[];

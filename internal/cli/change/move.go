@@ -72,7 +72,7 @@ type transferArgs struct {
 }
 
 func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action,
-	force bool) error {
+	force, isOfConsumed bool) error {
 	r, err := c.request(s, action, c.ExistingName(ctx, c.From))
 	if err != nil {
 		return err
@@ -83,6 +83,7 @@ func (c *transferArgs) run(ctx context.Context, s *command.Streams, action opera
 	}
 	r.To = to.String()
 	r.Force = force
+	r.Consumed = isOfConsumed
 	if r.Rate, err = c.perSecond(); err != nil {
 		return err
 	}
@@ -97,15 +98,18 @@ type Move struct {
 
 // Run moves messages.
 func (c *Move) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, operate.Move, c.Force)
+	return c.run(ctx, s, operate.Move, c.Force, false)
 }
 
 // Copy is hopwire copy.
-type Copy struct{ transferArgs }
+type Copy struct {
+	transferArgs
+	Consumed bool `help:"@copyConsumed"`
+}
 
 // Run copies messages.
 func (c *Copy) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, operate.Copy, false)
+	return c.run(ctx, s, operate.Copy, false, c.Consumed)
 }
 
 // Retry is hopwire retry.
@@ -142,11 +146,18 @@ func applyToMessages(ctx context.Context, s *command.Streams, which target.Netwo
 		return applyOnNetwork(ctx, s, entry, r, counted)
 	}
 	brokers, counted, err := selectBrokers(ctx, s, which.Flags, question, r.Queue)
+	if err == nil && r.Consumed {
+		counted, err = consumedCutoffs(ctx, brokers, r.Queue)
+	}
 	if err != nil {
 		return err
 	}
 	err = applyOnEach(ctx, s, brokers, r, counted)
-	target.NoteMessages(ctx, s.Err, brokers, r.Queue)
+	if r.Consumed {
+		target.NoteConsumed(ctx, s.Err, brokers)
+	} else {
+		target.NoteMessages(ctx, s.Err, brokers, r.Queue)
+	}
 	return err
 }
 
@@ -205,11 +216,15 @@ func applyOnEach(ctx context.Context, s *command.Streams, brokers []*target.Brok
 }
 
 func checkFound(r operate.MessageRequest, found int64) error {
-	if found == 0 && r.IDs != nil {
-		return message.Errorf(message.NotFound, "no waiting message of %s has that id; see hopwire"+
-			" browse", r.Queue)
+	switch {
+	case found > 0 || r.IDs == nil:
+		return nil
+	case r.Consumed:
+		return message.Errorf(message.NotFound, "no consumed message of %s has that id; see hopwire"+
+			" browse --anywhere", r.Queue)
 	}
-	return nil
+	return message.Errorf(message.NotFound, "no waiting message of %s has that id; see hopwire"+
+		" browse", r.Queue)
 }
 
 var pastTense = map[operate.Action]string{operate.Delete: "deleted", operate.Move: "moved",
@@ -217,8 +232,8 @@ var pastTense = map[operate.Action]string{operate.Delete: "deleted", operate.Mov
 
 func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	verb := pastTense[r.Action]
-	text := plural.Of(x.Done, "message") + command.TextIf(r.DryRun, " would be") + " " + verb +
-		command.TextIf(r.To != "", " to "+r.To)
+	text := plural.Of(x.Done, command.TextIf(r.Consumed, "consumed ")+"message") +
+		command.TextIf(r.DryRun, " would be") + " " + verb + command.TextIf(r.To != "", " to "+r.To)
 	left := command.Notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt),
 		command.TextIf(x.NotRetried > 0,
 			fmt.Sprintf("%d that did not come from another queue or from a durable subscription of this"+

@@ -214,6 +214,11 @@ var flagHelp = map[string]string{
 		" - is standard output.",
 	"browseBroker": "Read as an operator from the broker with this name, as hopwire purge does." +
 		" The login is then that of the HTTP port.",
+	"browseConsumed": "Read the consumed messages that the queue keeps (keepConsumed), as an" +
+		" operator. --since and --until then mean the time of consumption.",
+	"browseAnywhere": "Read the queue's waiting messages, its dead letters and its consumed messages.",
+	"copyConsumed": "Replay the consumed messages that the queue keeps (keepConsumed). The target may" +
+		" be the same queue.",
 	"browseHTTP": "Like --broker, for a broker's HTTP port, such as https://USER@HOST:8161.",
 	"browseSame": "A queue name, as an alternative to the argument.",
 	"browseURL":  "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",

@@ -30,8 +30,10 @@ type Browse struct {
 	Broker     *string `short:"b" placeholder:"NAME" help:"@browseBroker"`
 	HTTP       string  `name:"url" placeholder:"URL" help:"@browseHTTP"`
 	AllBrokers bool    `help:"@allBrokersFlag"`
+	scopeFlags
 	loginFlags
 	Selector string   `short:"s" placeholder:"SELECTOR" help:"@messagesSelector"`
+	IDs      []string `name:"id" sep:"none" placeholder:"ID" help:"@messagesID"`
 	Select   []string `name:"msgsel" sep:"none" help:"@browseSelect"`
 	Exclude  []string `name:"xmsgsel" sep:"none" help:"Hide messages that match this selector."`
 	Parts    []string `short:"V" help:"Parts to show: header, custom, body."`
@@ -62,6 +64,7 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 			return command.UsageError(fmt.Sprintf("unknown part -V %s; use header, custom or body", part))
 		}
 	}
+	c.Selector = withIDs(c.Selector, c.IDs)
 	queues, err := c.queues()
 	if err != nil {
 		return err

@@ -51,10 +51,10 @@ func (c *Browse) selection() (_ target.Flags, isManaged bool, err error) {
 	if c.HTTP != "" {
 		f.URLs = []string{c.HTTP}
 	}
-	isManaged = c.AllBrokers || f.Named()
+	isManaged = c.AllBrokers || f.Named() || c.hasScope()
 	if isManaged && (!isDefaultURL(c.URL) || (c.Broker != nil && f.Broker == nil)) {
 		return f, false, command.UsageError("--brokerUrl is a client's address, which reaches one" +
-			" broker; for --all-brokers, give --broker NAME, or --url with a broker's HTTP port")
+			" broker's waiting messages; give --broker NAME, or --url with a broker's HTTP port")
 	}
 	return f, isManaged, nil
 }
@@ -81,7 +81,7 @@ func (c *Browse) runManaged(ctx context.Context, s *command.Streams, f target.Fl
 	if m.filter, err = c.Filter(); err != nil {
 		return err
 	}
-	canBeClient := !c.AllBrokers && c.HTTP == ""
+	canBeClient := !c.AllBrokers && c.HTTP == "" && !c.hasScope()
 	if m.entry, err = f.Entry(ctx); err != nil && canBeClient && knownHost(*c.Broker) != "" {
 		return errAsClient
 	} else if err != nil {
@@ -126,8 +126,12 @@ func (m *managedBrowse) browseQueues(ctx context.Context, queues []*client.Desti
 		}
 		browsed = append(browsed, names...)
 	}
-	if !m.AllBrokers {
-		target.NoteMessages(ctx, m.streams.Err, []*target.Broker{m.entry}, browsed...)
+	switch entry := []*target.Broker{m.entry}; {
+	case m.AllBrokers:
+	case m.hasScope():
+		target.NoteConsumed(ctx, m.streams.Err, entry)
+	default:
+		target.NoteMessages(ctx, m.streams.Err, entry, browsed...)
 	}
 	return nil
 }
@@ -175,9 +179,7 @@ func (m *managedBrowse) expand(ctx context.Context, text string) (names []string
 func (m *managedBrowse) read(ctx context.Context, queue, selector string,
 	filter operate.MessageFilter, f func(broker string, line []byte) error,
 ) (*allbrokers.Exported, error) {
-	result, err := allbrokers.ReadExport(ctx, m.entry, allbrokers.SearchRequest{
-		SearchRequest: operate.SearchRequest{Queue: queue, Selector: selector, MessageFilter: filter},
-		OnlyLocal:     !m.AllBrokers}, f)
+	result, err := allbrokers.ReadExport(ctx, m.entry, m.request(queue, selector, filter), f)
 	if err == nil {
 		m.coverage.Join(&result.Coverage)
 	}
@@ -209,10 +211,10 @@ func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Wr
 		}
 		counts[broker]++
 		total++
-		return m.write(out, broker, line)
+		return m.write(out, queue, broker, line)
 	})
 	if errors.Is(err, errLimit) {
-		terminal.Fprintf(m.summaries, "%s: at least %s; %s\n", queue, plural.Of(total, "message"),
+		terminal.Fprintf(m.summaries, "%s: at least %s; %s\n", queue, plural.Of(total, m.noun()),
 			cutByLimit)
 		return nil
 	}
@@ -224,10 +226,12 @@ func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Wr
 
 // count lets the broker count the matches, which is much cheaper than to export them.
 func (m *managedBrowse) count(ctx context.Context, queue string) error {
-	r := allbrokers.SearchRequest{SearchRequest: operate.SearchRequest{Queue: queue,
-		Selector: m.selector(), MessageFilter: m.filter}}
+	r := m.request(queue, m.selector(), m.filter)
 	found, err := allbrokers.Follow[allbrokers.SearchResult](ctx, m.entry,
 		"/all/messages/search?local=true&"+r.Query().Encode(), nil, func(*allbrokers.SearchResult) {})
+	if err == nil {
+		err = r.CheckScope(found.Scope)
+	}
 	if err != nil {
 		return err
 	}
@@ -239,20 +243,21 @@ func (m *managedBrowse) count(ctx context.Context, queue string) error {
 func (m *managedBrowse) summarise(queue string, result *allbrokers.Exported, counts map[string]int,
 	total int,
 ) {
+	defer m.noteNotConsumed(total)
 	if !m.AllBrokers {
-		terminal.Fprintf(m.summaries, "%s: %s\n", queue, plural.Of(total, "message"))
+		terminal.Fprintf(m.summaries, "%s: %s\n", queue, plural.Of(total, m.noun()))
 		return
 	}
 	for _, b := range result.Brokers {
 		terminal.Fprintf(m.summaries, "broker %s: %s: %s\n", b.Broker, queue,
-			plural.Of(counts[b.Broker], "message"))
+			plural.Of(counts[b.Broker], m.noun()))
 	}
-	terminal.Fprintf(m.summaries, "%s: %s: %s%s\n", result.Label(), queue, plural.Of(total, "message"),
+	terminal.Fprintf(m.summaries, "%s: %s: %s%s\n", result.Label(), queue, plural.Of(total, m.noun()),
 		command.TextIf(result.Repeated > 0, fmt.Sprintf("; %d of them %s on both ends of a bridge",
 			result.Repeated, plural.Form(result.Repeated, "is", "are"))))
 }
 
-func (m *managedBrowse) write(out io.Writer, broker string, line []byte) error {
+func (m *managedBrowse) write(out io.Writer, queue, broker string, line []byte) error {
 	switch {
 	case m.Count:
 		return nil
@@ -271,6 +276,7 @@ func (m *managedBrowse) write(out io.Writer, broker string, line []byte) error {
 	if m.AllBrokers {
 		text.add("header", "Broker", safeText(broker))
 	}
+	m.addWhereabouts(text, queue, x)
 	for _, h := range x.Headers {
 		text.add("header", h[0], safeText(h[1]))
 	}

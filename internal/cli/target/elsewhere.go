@@ -151,8 +151,19 @@ func NoteCounts(ctx context.Context, errOut io.Writer, asked []*Broker, noun str
 // NoteUnread names the other brokers that have any messages, for a command that cannot tell in
 // which queues to look. what names the messages that the command is about.
 func NoteUnread(ctx context.Context, errOut io.Writer, asked []*Broker, what string) {
+	noteHolders(ctx, errOut, asked, what,
+		func(x *operate.RosterEntry) int64 { return x.Counts.Messages })
+}
+
+// NoteConsumed names all other brokers, because each keeps what its own clients have consumed.
+func NoteConsumed(ctx context.Context, errOut io.Writer, asked []*Broker) {
+	noteHolders(ctx, errOut, asked, "consumed messages", func(*operate.RosterEntry) int64 { return 1 })
+}
+
+func noteHolders(ctx context.Context, errOut io.Writer, asked []*Broker, what string,
+	count func(*operate.RosterEntry) int64) {
 	e := askAround(ctx, asked, func(ctx context.Context, a *Broker, e *elsewhere) {
-		e.addRoster(ctx, a, func(x *operate.RosterEntry) int64 { return x.Counts.Messages })
+		e.addRoster(ctx, a, count)
 	})
 	note(errOut, e.describe(func(names []string) string {
 		return "other brokers may have " + what + " too: " + operate.SomeNames(names)

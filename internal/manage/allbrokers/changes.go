@@ -1,6 +1,7 @@
 package allbrokers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -231,25 +232,37 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 		return nil, err
 	}
 	q, err := n.openForChange(ctx, request.Queue)
+	if err == nil {
+		err = q.narrow(request.Consumed, request.Origin)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if request.Rate > 0 && selected.cutoffs == nil {
-		// A broker's turn may come hours later, when it has received messages from the other brokers.
+	if (request.Rate > 0 || request.Consumed) && selected.cutoffs == nil {
+		// By its turn, a broker may have received or consumed messages from the other brokers' turns.
 		selected.cutoffs, _ = q.cutoffs().parse("cutoffs") // they are well formed
 	}
 	sums := newTally((*operate.Applied).Add, progress)
-	applyOn := func(ctx context.Context, b *broker) (*AppliedPart, error) {
+	requestFor := func(b *broker) operate.MessageRequest {
 		own := request.MessageRequest
 		own.MaxSequence = selected.maxSequence(b)
 		own.Shown = operate.Shown{Entries: selected.entries.all(b), Cutoff: selected.cutoffs.one(b)}
+		return own
+	}
+	var rates map[*broker]float64
+	if request.Consumed && request.Rate > 0 && request.Limit == 0 && !request.DryRun {
+		rates = q.shareRate(ctx, selected.among(q.holders()), requestFor)
+	}
+	applyOn := func(ctx context.Context, b *broker) (*AppliedPart, error) {
+		own := requestFor(b)
+		own.Rate = cmp.Or(rates[b], own.Rate)
 		return applyOn(ctx, b, own, sums)
 	}
 	result := &Applied{}
 	holders := selected.among(q.holders())
 	atOnce := max(len(holders), 1)
 	hasLimit := request.Limit > 0
-	if hasLimit || request.Rate > 0 {
+	if hasLimit || (request.Rate > 0 && rates == nil) {
 		atOnce = 1
 	}
 	for brokers := range slices.Chunk(holders, atOnce) {

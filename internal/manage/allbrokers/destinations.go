@@ -54,6 +54,10 @@ func (d *Destination) add(broker string, x *operate.Destination) {
 	if len(d.Parts) == 0 {
 		d.Destination = *x
 		d.Cutoff = "" // each part has its own
+		if d.Kept != nil {
+			d.Kept = new(*d.Kept)
+			d.Kept.Cutoff = ""
+		}
 	} else {
 		d.PartlyPaused = d.PartlyPaused || d.Paused != x.Paused
 		d.Add(x)

@@ -19,6 +19,7 @@ import (
 // Exported is the result of an export.
 type Exported struct {
 	Coverage
+	Scope
 	Total int64 `json:"total"` // messages that were written
 	// Repeated counts the messages that were on both ends of a bridge, and were written once.
 	Repeated int64              `json:"repeated"`
@@ -29,15 +30,18 @@ type Exported struct {
 func (n *Network) Export(ctx context.Context, r SearchRequest,
 	write func(broker string, line []byte) error,
 ) (*Exported, error) {
+	if r.Anywhere {
+		return n.exportAnywhere(ctx, r, write)
+	}
 	selected, err := r.selection()
 	if err != nil {
 		return nil, err
 	}
-	q, err := n.openQueue(ctx, r.Queue, r.OnlyLocal)
+	q, err := n.openFor(ctx, &r)
 	if err != nil {
 		return nil, err
 	}
-	result := &Exported{}
+	result := &Exported{Scope: Scope{Consumed: r.Consumed}}
 	repeats := newRepeats(q)
 	for _, b := range selected.among(q.holders()) {
 		share := Share{From: From{b.name}}
@@ -47,6 +51,8 @@ func (n *Network) Export(ctx context.Context, r SearchRequest,
 			switch {
 			case err != nil:
 				return err
+			case r.Consumed && !export.IsConsumed(line):
+				return operate.ErrCannotKeep
 			case isRepeat:
 				result.Repeated++
 				return nil
@@ -161,10 +167,16 @@ func ReadExport(ctx context.Context, api API, r SearchRequest,
 		if bytes.HasPrefix(line, []byte(`{"hopwire`)) {
 			return json.Unmarshal(line, &mark)
 		}
+		if r.Consumed && !export.IsConsumed(line) {
+			return operate.ErrCannotKeep
+		}
 		return read(mark.Broker, line)
 	})
-	if err == nil && mark.Result == nil {
-		err = errBrokenOff(io.ErrUnexpectedEOF)
+	switch {
+	case err != nil:
+		return nil, err
+	case mark.Result == nil:
+		return nil, errBrokenOff(io.ErrUnexpectedEOF)
 	}
-	return mark.Result, err
+	return mark.Result, r.CheckScope(mark.Result.Scope)
 }

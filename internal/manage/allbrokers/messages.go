@@ -21,15 +21,17 @@ type Message struct {
 // MessagePage is one page of a queue's messages, broker after broker.
 type MessagePage struct {
 	Page[Message]
-	More    bool      `json:"more"` // another page follows
-	Cutoffs PerBroker `json:"cutoffs,omitempty"`
+	More     bool      `json:"more"` // another page follows
+	Cutoffs  PerBroker `json:"cutoffs,omitempty"`
+	Consumed bool      `json:"consumed,omitempty"` // as in operate.MessagePage
 }
 
 // Browse returns one page of a queue's messages. It uses only the fields for a queue.
 func (n *Network) Browse(ctx context.Context, r operate.BrowseRequest) (*MessagePage, error) {
 	// Only by listing them does a broker find out how many messages a selector matches.
 	selects := r.Selector != "" || r.ID != ""
-	q, err := n.openQueue(ctx, r.Queue, false)
+	q, err := n.openFor(ctx, &SearchRequest{
+		SearchRequest: operate.SearchRequest{Queue: r.Queue, Consumed: r.Consumed}})
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +43,7 @@ func (n *Network) Browse(ctx context.Context, r operate.BrowseRequest) (*Message
 		return nil, message.Errorf(message.IllegalState, "with a selector, only the first %d messages"+
 			" of all brokers can be listed; narrow the selector, or browse one broker", operate.MaxBrowse)
 	}
-	page := &MessagePage{Cutoffs: q.cutoffs()}
+	page := &MessagePage{Cutoffs: q.cutoffs(), Consumed: r.Consumed}
 	for _, a := range q.before {
 		size := a.value.Size
 		page.Total += size
@@ -72,10 +74,14 @@ func (p *MessagePage) extend(ctx context.Context, q *queue, b *broker, r operate
 	}
 	query := url.Values{"queue": {r.Queue}, "selector": {r.Selector}, "id": {r.ID},
 		"offset": {strconv.FormatInt(skipThere, 10)}, "bodyBytes": {strconv.Itoa(r.BodyBytes)},
-		"limit": {strconv.Itoa(max(skipHere+room, 1))}}
+		"limit": {strconv.Itoa(max(skipHere+room, 1))}, "consumed": {strconv.FormatBool(r.Consumed)}}
 	for _, a := range askAll(ctx, q.round, []*broker{b},
 		func(ctx context.Context, b *broker) (*MessagePage, error) {
-			return Get[MessagePage](ctx, b, "/messages", query)
+			page, err := Get[MessagePage](ctx, b, "/messages", query)
+			if err == nil && page.Consumed != r.Consumed {
+				return nil, operate.ErrCannotKeep
+			}
+			return page, err
 		}) {
 		skipped := min(skipHere, len(a.value.Items))
 		skipHere -= skipped
@@ -96,13 +102,16 @@ type SearchRequest struct {
 	MaxSequences, Cutoffs PerBroker
 	// OnlyLocal leaves out all other brokers.
 	OnlyLocal bool
+	// Anywhere selects the waiting messages, the dead letters and the consumed messages of the queue.
+	Anywhere bool
 }
 
 // Query returns the parameters that select the messages, for one broker or for all.
 func (r *SearchRequest) Query() url.Values {
 	return url.Values{"queue": {r.Queue}, "selector": {r.Selector}, "id": r.IDs, "grep": {r.Grep},
 		"ignoreCase": {strconv.FormatBool(r.IgnoreCase)}, "group": {r.Group},
-		"limit": {strconv.Itoa(r.Limit)}}
+		"limit": {strconv.Itoa(r.Limit)}, "origin": {r.Origin},
+		"consumed": {strconv.FormatBool(r.Consumed)}, "anywhere": {strconv.FormatBool(r.Anywhere)}}
 }
 
 func (r *SearchRequest) selection() (selection, error) {
@@ -121,6 +130,7 @@ func (r *SearchRequest) queryFor(b *broker, selected selection) string {
 // operate.SearchResult.
 type SearchResult struct {
 	Coverage
+	Scope
 	Total        int64                                `json:"total"`
 	Examined     int64                                `json:"examined"`
 	Matched      int64                                `json:"matched"`
@@ -137,6 +147,8 @@ type SearchResult struct {
 type Match struct {
 	From
 	operate.Match
+	// DeadLetterQueue has the message, if a search anywhere has found it as a dead letter.
+	DeadLetterQueue string `json:"deadLetterQueue,omitempty"`
 }
 
 // SearchShare is one broker's part of a search.
@@ -161,24 +173,31 @@ func countsOf(r *operate.SearchResult) *SearchResult {
 // counts so far.
 func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*SearchResult),
 ) (*SearchResult, error) {
+	if r.Anywhere {
+		return n.searchAnywhere(ctx, r, progress)
+	}
 	selected, err := r.selection()
 	if err != nil {
 		return nil, err
 	}
-	q, err := n.openQueue(ctx, r.Queue, r.OnlyLocal)
+	q, err := n.openFor(ctx, &r)
 	if err != nil {
 		return nil, err
 	}
 	sums := newTally((*SearchResult).addCounts, progress)
 	answers := askAll(ctx, q.round, selected.among(q.holders()),
 		func(ctx context.Context, b *broker) (*operate.SearchResult, error) {
-			return Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, selected), nil,
-				func(sofar *operate.SearchResult) { sums.update(b, countsOf(sofar)) })
+			found, err := Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, selected),
+				nil, func(sofar *operate.SearchResult) { sums.update(b, countsOf(sofar)) })
+			if err == nil && found.Consumed != r.Consumed {
+				return nil, operate.ErrCannotKeep
+			}
+			return found, err
 		})
 	if len(answers) == 0 && q.refusal != nil {
 		return nil, q.refusal
 	}
-	result := &SearchResult{Coverage: q.finish(ctx)}
+	result := &SearchResult{Coverage: q.finish(ctx), Scope: Scope{Consumed: r.Consumed}}
 	for _, a := range answers {
 		from, found := From{a.broker.name}, a.value
 		result.addCounts(countsOf(found))
@@ -189,7 +208,7 @@ func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*Se
 			strconv.FormatInt(found.MaxSequence, 10)+":"+from.Broker)
 		result.Cutoffs = result.Cutoffs.With(found.Cutoff, from.Broker)
 		for _, m := range found.Items[:min(len(found.Items), r.Limit-len(result.Items))] {
-			result.Items = append(result.Items, Match{from, m})
+			result.Items = append(result.Items, Match{From: from, Match: m})
 		}
 	}
 	result.mergeGroups()

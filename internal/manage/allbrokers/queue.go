@@ -13,7 +13,8 @@ type queue struct {
 	*round
 	name string
 	// before has the destination's state before the request, on each broker that has it.
-	before []answer[operate.Destination]
+	before       []answer[operate.Destination]
+	isOfConsumed bool // see turnToConsumed
 }
 
 // openQueue finds the brokers that have a destination. It fails if there is certainly none.
@@ -52,7 +53,8 @@ func (q *queue) holders() (brokers []*broker) {
 // or be handled twice, if a broker has received it over a bridge since the states before were read.
 // That broker need not have had the queue then.
 func (q *queue) finish(ctx context.Context) Coverage {
-	if len(q.brokers)+len(q.unanswered) == 1 { // there is no other broker to consider
+	isAlone := len(q.brokers)+len(q.unanswered) == 1
+	if isAlone || q.isOfConsumed { // a consumed message crosses no bridge
 		return q.coverage()
 	}
 	received := map[*broker]int64{}

@@ -231,7 +231,7 @@ func (c *Client) Apply(ctx context.Context, r operate.MessageRequest,
 		return nil, err
 	}
 	path := "/messages"
-	if r.DryRun || r.Rate != 0 {
+	if r.DryRun || r.Consumed || r.Rate != 0 {
 		path = strictPath
 	}
 	body, err := c.send(ctx, http.MethodPost, path, bytes.NewReader(request))

@@ -30,6 +30,8 @@ const version = 1
 // line is one message. Property values are text, so that a long keeps all its digits.
 type line struct {
 	Headers map[string]string `json:"headers"`
+	// Consumed is set for a consumed message that its queue keeps. It is not sent again.
+	Consumed *operate.Consumption `json:"consumed,omitempty"`
 
 	BodyType string `json:"bodyType"` // as in operate.Body
 	// PropertyTypes has the Java types of the scalar properties that are not strings.
@@ -77,8 +79,8 @@ func allHeaders(m *client.Message, original *client.Destination) [][2]string {
 		{"JMSDeliveryMode", mode},
 		{"JMSPriority", fmt.Sprint(m.Priority)},
 		{"JMSRedelivered", fmt.Sprint(m.Redelivered())},
-		{"JMSTimestamp", formatTime(m.Timestamp)},
-		{"JMSExpiration", formatTime(m.Expiration)},
+		{"JMSTimestamp", FormatTime(m.Timestamp)},
+		{"JMSExpiration", FormatTime(m.Expiration)},
 		{"JMSCorrelationID", m.CorrelationID},
 		{"JMSReplyTo", client.FormatDestination(m.ReplyTo)},
 		{"JMSType", m.Type},
@@ -88,7 +90,8 @@ func allHeaders(m *client.Message, original *client.Destination) [][2]string {
 	}
 }
 
-func formatTime(t time.Time) string {
+// FormatTime returns "" for the zero time.
+func FormatTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
@@ -179,6 +182,7 @@ func WriteStored(w io.Writer, listed admin.Listed) error {
 		Priority: int(m.Priority), Timestamp: timeOf(m.Timestamp), Expiration: timeOf(m.Expiration),
 		DeliveryCount: int(listed.Redelivery) + 1}
 	x := newLine(headers(head, destinationOf(m.OriginalDestination)), operate.BodyType(m))
+	x.Consumed = operate.ConsumptionOf(listed)
 	err := x.setContent(func() (primitive.Map, error) { return primitive.ParseMap(m.Properties) },
 		func() (any, error) { return operate.DecodeBody(m) })
 	if err != nil {

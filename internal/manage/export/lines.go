@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hopwire/client"
+	"hopwire/internal/manage/operate"
 )
 
 // This file reads the lines that a broker has just written, and that nobody has edited.
@@ -32,10 +33,19 @@ func IdentityOf(text []byte) string {
 	return headers["JMSMessageID"] + "\x00" + headers["OriginalDestination"]
 }
 
+// IsConsumed reports whether a line is that of a consumed message. The field follows the headers,
+// and no text of theirs can have a bare quote.
+func IsConsumed(text []byte) bool {
+	headers, _, _ := bytes.Cut(text, []byte(`,"bodyType":"`))
+	return bytes.Contains(headers, []byte(`},"consumed":{`))
+}
+
 // Shown is a message as text.
 type Shown struct {
-	ID      string
-	Headers [][2]string // names and values, in the order of the function Headers
+	ID          string
+	Destination string
+	Consumed    *operate.Consumption // nil for any other message
+	Headers     [][2]string          // names and values, in the order of the function Headers
 	// Properties are sorted by name.
 	Properties []ShownProperty
 	// Text is the body of a text message, Bytes that of a bytes or object message, and Body that of a
@@ -59,7 +69,7 @@ func Show(text []byte) (*Shown, error) {
 		return nil, err
 	}
 	s := &Shown{ID: x.Headers["JMSMessageID"], Text: x.Text, Bytes: x.Bytes, Body: x.Body,
-		Error: x.Error}
+		Error: x.Error, Consumed: x.Consumed, Destination: x.Headers["JMSDestination"]}
 	for _, h := range allHeaders(&client.Message{}, nil) {
 		if value, has := x.Headers[h[0]]; has {
 			s.Headers = append(s.Headers, [2]string{h[0], value})

@@ -12,7 +12,7 @@ import (
 )
 
 var stateNames = [...]string{admin.Pending: "pending", admin.InFlight: "inFlight",
-	admin.Transacted: "transacted", admin.InDoubt: "inDoubt"}
+	admin.Transacted: "transacted", admin.InDoubt: "inDoubt", admin.Consumed: "consumed"}
 
 var bodyTypes = map[message.Body]string{message.PlainBody: "none", message.BytesBody: "bytes",
 	message.MapBody: "map", message.ObjectBody: "object", message.StreamBody: "stream",
@@ -29,7 +29,7 @@ func FromListed(x admin.Listed, bodyBytes int, names map[message.BrokerID]string
 		CorrelationID: m.CorrelationID, Type: m.Type, GroupID: m.GroupID,
 		GroupSequence: m.GroupSequence, UserID: m.UserID, Persistent: m.Persistent,
 		Priority: int(m.Priority), Redeliveries: x.Redelivery, TimestampMs: m.Timestamp,
-		ArrivedMs: m.BrokerInTime, ExpirationMs: m.Expiration,
+		ArrivedMs: m.BrokerInTime, ExpirationMs: m.Expiration, Consumed: ConsumptionOf(x),
 		Body: Body{Type: bodyTypes[m.Body], Length: len(m.Content)}}
 	if x.Entry != 0 {
 		out.Entry = strconv.FormatUint(x.Entry, 10)

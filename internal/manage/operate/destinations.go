@@ -114,6 +114,8 @@ type Destination struct {
 	GetsDeadLetters bool `json:"getsDeadLetters,omitempty"`
 	// May says what the operator who has asked may do with it. A broker of 0.9.0 does not say.
 	May *Uses `json:"may,omitempty"`
+	// Kept is missing for a topic, and in the answer of a broker of 0.9.0.
+	Kept *Kept `json:"kept,omitempty"`
 }
 
 // Uses are the things that an operator may do with a destination.
@@ -138,6 +140,8 @@ type Policy struct {
 	Prioritized         bool `json:"prioritized"`
 	AlwaysRetroactive   bool `json:"alwaysRetroactive"`
 	MaxBrowsePageSize   int  `json:"maxBrowsePageSize"` // 0 is no limit
+	// DeadLetterQueues are those that get the dead letters of a queue.
+	DeadLetterQueues []string `json:"deadLetterQueues,omitempty"`
 
 	// These are for the MBeans only.
 	MaxProducersToAudit, MaxAuditDepth int   `json:"-"`
@@ -214,7 +218,11 @@ func FromDetail(d *inspect.DestinationDetail) Destination {
 	if d.Name.IsQueue() {
 		auditDepth = d.Policy.MaxQueueAuditDepth
 	}
-	return Destination{Destination: manage.FromDestination(&d.DestinationStatus),
+	var deadLetterQueues []string
+	for _, name := range d.DeadLetterQueues {
+		deadLetterQueues = append(deadLetterQueues, name.String())
+	}
+	return Destination{Destination: manage.FromDestination(&d.DestinationStatus), Kept: keptOf(d),
 		Kind: kindNames[d.Name.Kind], PhysicalName: d.Name.Name, Dispatched: d.Counts.Dispatched,
 		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Sizes.Sum, MemoryBytes: d.MemoryBytes,
 		MemoryLimitBytes: d.MemoryLimitBytes, Durables: d.Durables, Cutoff: d.Cutoff.String(),
@@ -224,8 +232,9 @@ func FromDetail(d *inspect.DestinationDetail) Destination {
 		Unacknowledged: d.Unacknowledged, Resident: d.Resident, MessageBytes: Summary(d.Counts.Sizes),
 		EnqueueMs: Summary(d.Counts.EnqueueMs), BlockedSends: d.Counts.BlockedSends,
 		BlockedMs: d.Counts.BlockedMs, GetsDeadLetters: d.GetsDeadLetters,
-		Policy: Policy{ProducerFlowControl: d.Policy.Memory.ProducerFlowControl,
-			Prioritized: d.Policy.Dispatch.Prioritized, AlwaysRetroactive: d.Policy.AlwaysRetroactive,
+		Policy: Policy{DeadLetterQueues: deadLetterQueues,
+			ProducerFlowControl: d.Policy.Memory.ProducerFlowControl,
+			Prioritized:         d.Policy.Dispatch.Prioritized, AlwaysRetroactive: d.Policy.AlwaysRetroactive,
 			MaxBrowsePageSize: d.Policy.MaxBrowsePageSize, MaxPageSize: d.Policy.MaxPageSize,
 			MaxProducersToAudit: d.Policy.MaxProducersToAudit, MaxAuditDepth: auditDepth,
 			BlockedWarningMs: d.Policy.BlockedProducerWarningInterval.Milliseconds(),

@@ -72,7 +72,7 @@ func (j *JSONWriter) Flush() error {
 
 // WriteJSON writes the same JSON value as encoding/json would.
 func (p *MessagePage) WriteJSON(j *JSONWriter) {
-	head := MessagePage{Total: p.Total, More: p.More, Cutoff: p.Cutoff}
+	head := MessagePage{Total: p.Total, More: p.More, Cutoff: p.Cutoff, Consumed: p.Consumed}
 	j.trimmed(head, 0, len("]}")) // Items is the last field
 	for i := range p.Items {
 		if i > 0 {

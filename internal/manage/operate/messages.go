@@ -11,6 +11,8 @@ const (
 // BrowseRequest selects one page of a queue's messages, in the order of delivery.
 type BrowseRequest struct {
 	Queue string
+	// Consumed selects the consumed messages that Queue keeps, in the order of their consumption.
+	Consumed bool
 	// In place of Queue, a request may name a durable subscription, a topic for its retained message,
 	// or a job for its scheduled message. The page of the last two has at most one message.
 	ClientID, Subscription string
@@ -28,10 +30,12 @@ type BrowseRequest struct {
 
 // MessagePage is the result of a BrowseRequest.
 type MessagePage struct {
-	Total  int64                `json:"total"`            // in the queue, whatever the selector
-	More   bool                 `json:"more"`             // another page follows
-	Cutoff string               `json:"cutoff,omitempty"` // of a queue; see Shown
-	Items  manage.List[Message] `json:"items"`
+	Total  int64  `json:"total"`            // in the queue, whatever the selector
+	More   bool   `json:"more"`             // another page follows
+	Cutoff string `json:"cutoff,omitempty"` // of a queue; see Shown
+	// Consumed repeats that of the request. A broker of 0.9.0 lists waiting messages without it.
+	Consumed bool                 `json:"consumed,omitempty"`
+	Items    manage.List[Message] `json:"items"`
 }
 
 // Message is a message in a queue.
@@ -39,8 +43,10 @@ type Message struct {
 	ID string `json:"id"`
 	// Entry tells the message apart from others with its id in the same queue.
 	Entry string `json:"entry,omitempty"`
-	// State is "pending", "inFlight", "transacted" or "inDoubt". Only a pending message can be moved
-	// or deleted. It is "" for a retained, a scheduled or a watched message.
+	// Consumed is set in the state "consumed". ArrivedMs is then the time of consumption too.
+	Consumed *Consumption `json:"consumed,omitempty"`
+	// State is "pending", "inFlight", "transacted", "inDoubt" or "consumed". Only a pending message
+	// can be moved or deleted. It is "" for a retained, a scheduled or a watched message.
 	State               string `json:"state"`
 	Destination         string `json:"destination"`
 	OriginalDestination string `json:"originalDestination,omitempty"`

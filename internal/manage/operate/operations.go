@@ -186,11 +186,14 @@ const (
 // MaxMessageIDs limits MessageRequest.IDs.
 const MaxMessageIDs = 10_000
 
-// MaxRate is the highest MessageRequest.Rate.
-const MaxRate = 1_000_000
+// The bounds of MessageRequest.Rate.
+const (
+	MinRate = 1.0 / 3600
+	MaxRate = 1_000_000
+)
 
 // IsRate reports whether a number of messages per second is between one an hour and MaxRate.
-func IsRate(perSecond float64) bool { return 1.0/3600 <= perSecond && perSecond <= MaxRate }
+func IsRate(perSecond float64) bool { return MinRate <= perSecond && perSecond <= MaxRate }
 
 // MessageRequest applies an action to the messages of a queue that match all its conditions.
 type MessageRequest struct {
@@ -200,6 +203,8 @@ type MessageRequest struct {
 	Selector string   `json:"selector,omitempty"`
 	IDs      []string `json:"ids,omitempty"`
 	Limit    int64    `json:"limit,omitempty"` // at most this many; 0 is all
+	// Consumed makes Copy replay the consumed messages that Queue keeps. To may then be Queue.
+	Consumed bool `json:"consumed,omitempty"`
 	// Force makes Move send messages to a topic even if no subscriber is known to select them,
 	// provided that a bridge leads to subscribers that may.
 	Force bool `json:"force,omitempty"`

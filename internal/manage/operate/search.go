@@ -29,6 +29,8 @@ type MessageFilter struct {
 	IgnoreCase bool   `json:"ignoreCase,omitempty"`
 	// Group is the ID of a DeadLetterGroup.
 	Group string `json:"group,omitempty"`
+	// Origin selects the dead letters of a destination, such as queue://ORDERS.
+	Origin string `json:"origin,omitempty"`
 	// MaxSequence, from a SearchResult, leaves out the messages that have arrived since that search.
 	MaxSequence int64 `json:"maxSequence,omitempty"`
 }
@@ -44,6 +46,7 @@ type Shown struct {
 // SearchRequest selects the messages of a queue that meet all its conditions.
 type SearchRequest struct {
 	Queue    string
+	Consumed bool // the consumed messages that Queue keeps, in place of the waiting ones
 	Selector string
 	IDs      []string // nil for any
 	MessageFilter
@@ -67,17 +70,19 @@ type SearchResult struct {
 	Groups manage.List[DeadLetterGroup] `json:"groups"`
 	// Ungrouped counts the matches that would be in further groups than MaxGroups.
 	Ungrouped int64 `json:"ungrouped"`
+	Consumed  bool  `json:"consumed,omitempty"` // as in MessagePage
 }
 
 // Match is a message that a search has found.
 type Match struct {
-	ID        string `json:"id"`
-	Entry     string `json:"entry,omitempty"` // as in Message
-	State     string `json:"state"`           // as in Message
-	ArrivedMs int64  `json:"arrivedMs"`
-	Priority  int    `json:"priority"`
-	BodyType  string `json:"bodyType"`
-	Length    int    `json:"length"` // of the body in bytes, as stored
+	ID        string       `json:"id"`
+	Entry     string       `json:"entry,omitempty"` // as in Message
+	State     string       `json:"state"`           // as in Message
+	ArrivedMs int64        `json:"arrivedMs"`
+	Priority  int          `json:"priority"`
+	BodyType  string       `json:"bodyType"`
+	Length    int          `json:"length"`             // of the body in bytes, as stored
+	Consumed  *Consumption `json:"consumed,omitempty"` // as in Message
 	// Before, Text and After are an excerpt of the body, in which Text is the first occurrence of
 	// Grep. Without Grep, After is the beginning of the body.
 	Before string `json:"before"`

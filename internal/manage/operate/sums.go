@@ -47,6 +47,7 @@ func (d *Destination) Add(x *Destination) {
 	d.EnqueueMs.add(x.EnqueueMs)
 	d.BlockedSends += x.BlockedSends
 	d.BlockedMs += x.BlockedMs
+	d.Kept = sumOfKept(d.Kept, x.Kept)
 	d.GetsDeadLetters = d.GetsDeadLetters || x.GetsDeadLetters
 }
 

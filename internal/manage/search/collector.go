@@ -28,6 +28,7 @@ func NewCollector(r operate.SearchRequest) (*Collector, error) {
 		return nil, err
 	}
 	return &Collector{matcher: matcher, limit: r.Limit,
+		result: operate.SearchResult{Consumed: r.Consumed},
 		groups: map[groupKey]*operate.DeadLetterGroup{}}, nil
 }
 
@@ -44,7 +45,7 @@ func (c *Collector) Add(x admin.Listed) {
 		head := operate.FromListed(x, 0, nil, nil)
 		item := operate.Match{ID: head.ID, Entry: head.Entry, State: head.State,
 			ArrivedMs: head.ArrivedMs, Priority: head.Priority, BodyType: head.Body.Type,
-			Length: head.Body.Length}
+			Length: head.Body.Length, Consumed: head.Consumed}
 		item.Before, item.Text, item.After = c.matcher.excerpt(m)
 		r.Items = append(r.Items, item)
 	}

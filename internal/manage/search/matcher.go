@@ -21,8 +21,9 @@ type Matcher struct {
 	Unreadable int64
 
 	filter operate.MessageFilter
-	grep   []byte // in lower case if the filter ignores case
-	window []byte // reused by index
+	origin message.Destination // zero for any
+	grep   []byte              // in lower case if the filter ignores case
+	window []byte              // reused by index
 }
 
 // NewMatcher checks a filter.
@@ -36,6 +37,9 @@ func NewMatcher(f operate.MessageFilter) (*Matcher, error) {
 			" dead-letters lists them", f.Group)
 	}
 	x := &Matcher{filter: f}
+	if f.Origin != "" {
+		x.origin, _ = message.ParseDestination(f.Origin, message.Queue) // the rest is its options
+	}
 	x.grep = []byte(f.Grep)
 	if f.IgnoreCase {
 		fold(x.grep)
@@ -48,8 +52,19 @@ func (x *Matcher) MatchesStored(m *message.Message) bool {
 	if x.filter.MaxSequence > 0 && m.BrokerSequence > x.filter.MaxSequence {
 		return false
 	}
+	if !x.origin.IsZero() && originOf(m) != x.origin {
+		return false
+	}
 	return x.inGroup(m.OriginalDestination.String(), m) &&
 		x.inBody(func() ([]byte, error) { return storedText(m) })
+}
+
+// originOf returns where a dead letter has failed. One of 0.9.0 or of ActiveMQ has no record.
+func originOf(m *message.Message) message.Destination {
+	if o := m.Origin(); o != nil {
+		return o.Destination
+	}
+	return m.OriginalDestination
 }
 
 // MatchesReceived tests a message that a client has received.

@@ -157,6 +157,7 @@ func (s *service) addAllChanges() {
 
 type allBrowseQuery struct {
 	Queue     string `query:"queue" required:"true"`
+	Consumed  bool   `query:"consumed" doc:"The consumed messages that the queue keeps."`
 	Selector  string `query:"selector"`
 	ID        string `query:"id" doc:"A JMSMessageID."`
 	Offset    int64  `query:"offset" minimum:"0" doc:"With a selector, at most 1,000 less the limit."`
@@ -170,10 +171,12 @@ type AllMessageQuery struct {
 	MaxSequences []string `query:"maxSequences,explode" doc:"From the result of a search. Repeatable."`
 	Cutoffs      []string `query:"cutoffs,explode" doc:"From a query of all brokers. Repeatable."`
 	Local        bool     `query:"local" doc:"Leave out the other brokers."`
+	Anywhere     bool     `query:"anywhere" doc:"Waiting, dead and consumed messages of the queue."`
 }
 
 func (q *AllMessageQuery) ofAll(limit int) allbrokers.SearchRequest {
-	r := allbrokers.SearchRequest{SearchRequest: q.request(limit), OnlyLocal: q.Local}
+	r := allbrokers.SearchRequest{SearchRequest: q.request(limit), OnlyLocal: q.Local,
+		Anywhere: q.Anywhere}
 	if len(q.MaxSequences) > 0 {
 		r.MaxSequences = q.MaxSequences
 	}
@@ -203,7 +206,7 @@ func (s *service) addAllMessages() {
 	queryAll(s, route{"/all/messages", "browseAll", "One page of a queue, broker after broker"},
 		func(ctx context.Context, n network, q *allBrowseQuery) (*allbrokers.MessagePage, error) {
 			return n.Browse(ctx, operate.BrowseRequest{Queue: q.Queue, Selector: q.Selector, ID: q.ID,
-				Offset: q.Offset, Limit: q.Limit, BodyBytes: q.BodyBytes})
+				Offset: q.Offset, Limit: q.Limit, BodyBytes: q.BodyBytes, Consumed: q.Consumed})
 		})
 
 	op := route{"/all/messages/search", "searchAll", "Search a queue on all brokers"}.

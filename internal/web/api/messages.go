@@ -15,6 +15,7 @@ import (
 
 type browseQuery struct {
 	Queue     string `query:"queue" required:"true"`
+	Consumed  bool   `query:"consumed" doc:"The consumed messages that the queue keeps."`
 	Selector  string `query:"selector"`
 	ID        string `query:"id" doc:"A JMSMessageID."`
 	Entry     string `query:"entry" doc:"The entry of a message."`
@@ -42,7 +43,8 @@ func (s *service) addMessages() {
 	query(s, route{"/messages", "browse", "One page of a queue's messages"},
 		func(ctx context.Context, ops operations, q *browseQuery) (*operate.MessagePage, error) {
 			return ops.Browse(ctx, operate.BrowseRequest{Queue: q.Queue, Selector: q.Selector, ID: q.ID,
-				Entry: q.Entry, Offset: q.Offset, Limit: q.Limit, BodyBytes: q.BodyBytes})
+				Entry: q.Entry, Offset: q.Offset, Limit: q.Limit, BodyBytes: q.BodyBytes,
+				Consumed: q.Consumed})
 		})
 	change(s, route{"/messages/send", "send", "Send a text message"},
 		func(ctx context.Context, ops operations, r operate.SendRequest) (Identified, error) {

@@ -16,11 +16,13 @@ import (
 // MessageQuery selects messages of a queue. It is exported so that huma sees its fields.
 type MessageQuery struct {
 	Queue       string   `query:"queue" required:"true"`
+	Consumed    bool     `query:"consumed" doc:"The consumed messages that the queue keeps."`
 	Selector    string   `query:"selector"`
 	IDs         []string `query:"id,explode" doc:"A JMSMessageID. Repeatable."`
 	Grep        string   `query:"grep" doc:"A text that the body must contain."`
 	IgnoreCase  bool     `query:"ignoreCase"`
 	Group       string   `query:"group" doc:"The id of a group of dead letters."`
+	Origin      string   `query:"origin" maxLength:"65535" doc:"Only the dead letters of this destination."`
 	MaxSequence int64    `query:"maxSequence" minimum:"0" doc:"From the result of a search."`
 	Entries     []string `query:"entry,explode" doc:"The entry of a message. Repeatable."`
 	Cutoff      string   `query:"cutoff" doc:"From a query: leaves out later messages."`
@@ -28,9 +30,9 @@ type MessageQuery struct {
 
 func (q *MessageQuery) request(limit int) operate.SearchRequest {
 	return operate.SearchRequest{Queue: q.Queue, Selector: q.Selector, IDs: q.IDs, Limit: limit,
-		Shown: operate.Shown{Entries: q.Entries, Cutoff: q.Cutoff},
+		Consumed: q.Consumed, Shown: operate.Shown{Entries: q.Entries, Cutoff: q.Cutoff},
 		MessageFilter: operate.MessageFilter{Grep: q.Grep, IgnoreCase: q.IgnoreCase, Group: q.Group,
-			MaxSequence: q.MaxSequence}}
+			Origin: q.Origin, MaxSequence: q.MaxSequence}}
 }
 
 type searchQuery struct {

@@ -76,6 +76,18 @@ var queueColumns = []column[destination]{
 		func(d *destination) float64 { return seconds(d.OldestMs) }},
 }
 
+// keptColumns are for the queues with keepConsumed.
+var keptColumns = []column[destination]{
+	{"messages", gauge, "Consumed messages that the queue keeps.",
+		func(d *destination) float64 { return float64(d.Kept.Messages) }},
+	{"bytes", gauge, "Size of the consumed messages in the store.",
+		func(d *destination) float64 { return float64(d.Kept.Bytes) }},
+	{"omitted_total", counter, "Consumed messages that were not kept for lack of room.",
+		func(d *destination) float64 { return float64(d.Kept.Omitted) }},
+	{"evicted_total", counter, "Consumed messages that were deleted before their time.",
+		func(d *destination) float64 { return float64(d.Kept.Evicted) }},
+}
+
 func writeDestinations(t *text, page *operate.DestinationPage) {
 	t.single("hopwire_destinations_omitted", gauge, "Queues and topics beyond the limit of a scrape.",
 		float64(page.Total-len(page.Items)))
@@ -92,6 +104,9 @@ func writeDestinations(t *text, page *operate.DestinationPage) {
 	writeTable(t, "activemq_queue_", exporterQueueColumns, queues)
 	writeTable(t, "activemq_topic_", exporterColumns, topics)
 	writeTable(t, "hopwire_queue_", queueColumns, queues)
+	keepsNone := func(r row[destination]) bool { return r.of.Kept == nil || r.of.Kept.PeriodMs == 0 }
+	writeTable(t, "hopwire_queue_kept_", keptColumns,
+		slices.DeleteFunc(slices.Clone(queues), keepsNone))
 
 	// These have samples only for the destinations that are affected.
 	t.family("hopwire_queue_waiting", gauge, "1 for each reason for which a queue's messages wait.")
