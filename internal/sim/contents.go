@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math"
 
 	"hopwire/internal/domain/message"
@@ -17,7 +18,15 @@ type Backlog struct {
 
 // Backlogs reads the broker's disk, also while the broker is down. It includes the empty queues and
 // subscriptions. The store must not be replicated.
-func (n *Node) Backlogs() (all []Backlog) {
+func (n *Node) Backlogs() []Backlog { return n.readDisk(false) }
+
+// Kept is Backlogs for the consumed messages that queues keep.
+func (n *Node) Kept() []Backlog { return n.readDisk(true) }
+
+// HasLackedSpace reports whether the broker's disk has ever been given a limit.
+func (n *Node) HasLackedSpace() bool { return n.wasLimited }
+
+func (n *Node) readDisk(ofConsumed bool) (all []Backlog) {
 	headers, err := n.disk.store.Headers()
 	if err != nil {
 		panic(err)
@@ -27,7 +36,11 @@ func (n *Node) Backlogs() (all []Backlog) {
 		if role := record.RoleOf(h); role != record.RoleQueue && role != record.RoleSubscription {
 			continue
 		}
-		b := Backlog{Destination: h.Destination, Subscription: h.Subscription}
+		queue, isKept := h.KeptOf()
+		if isKept != ofConsumed {
+			continue
+		}
+		b := Backlog{Destination: cmp.Or(queue, h.Destination), Subscription: h.Subscription}
 		for band := range h.AllBands() {
 			page, err := n.disk.store.Page(store.PageRequest{Dest: h.ID, From: band.Head,
 				To: band.Reserved, Count: math.MaxInt32, Bytes: math.MaxInt64})

@@ -319,6 +319,28 @@ var Planted = map[string]*PlantedFault{
 				done(nil)
 			}
 		}),
+	"a consumed message is kept after its acknowledgement": {
+		Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
+			var late []store.Op // of the previous batch
+			return faultyStorage{Storage: s, commit: func(b *store.Batch, done func(error)) {
+				archives := map[store.DestID]bool{}
+				for _, op := range b.Ops {
+					if op.Kind == store.PutHeader {
+						_, archives[op.Dest] = op.Header.KeptOf()
+					}
+				}
+				now := &store.Batch{Ops: late, Bytes: b.Bytes}
+				late = nil
+				for _, op := range b.Ops {
+					if archives[op.Dest] {
+						late = append(late, op)
+					} else {
+						now.Ops = append(now.Ops, op)
+					}
+				}
+				s.Commit(now, done)
+			}}
+		}},
 	"the disk lies about its sync": commitPlant(
 		func(s broker.Storage, b *store.Batch, done func(error)) {
 			s.Commit(b, func(error) {})

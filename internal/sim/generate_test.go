@@ -100,6 +100,18 @@ func TestTransactionsStayWholeWhenAStoreFailsOver(t *testing.T) {
 	search(t, s)
 }
 
+func TestBrokersKeepExactlyWhatTheirClientsHaveConsumed(t *testing.T) {
+	for _, x := range []struct {
+		generate.Search
+		share uint64
+	}{{generate.Search{}, 10}, {generate.Search{Relays: true}, 20},
+		{generate.Search{Relays: true, Replicated: true}, 100}} {
+		x.Keeps = true
+		x.First, x.Seeds = share(t, x.share)
+		search(t, x.Search)
+	}
+}
+
 func TestHealthyBrokersMakeProgressWhileAFaultLasts(t *testing.T) {
 	s := generate.Search{Lasting: true}
 	s.First, s.Seeds = share(t, 20)
@@ -173,6 +185,8 @@ const (
 	crashing = generate.Crashes | generate.SlowDisks
 )
 
+const keptLate = "a consumed message is kept after its acknowledgement"
+
 // shown lists, for each planted fault, the violation that reveals it and the features that a story
 // needs for that.
 var shown = map[string]struct {
@@ -200,6 +214,7 @@ var shown = map[string]struct {
 	"deletions are stored after the rest of a batch":  {check.Torn, crashing},
 	"arrivals wait while a message is in doubt": {check.Stalled,
 		generate.Routed | generate.Duplex},
+	keptLate:                                 {check.Lost, crashing},
 	"sequences are used again after a crash": {check.Misbehave, crashing},
 }
 
@@ -212,6 +227,7 @@ func find(t *testing.T, name string) (generate.Script, check.Violation) {
 		p := generate.Draw(seed)
 		p.Features, p.Brokers, p.Queues, p.Length = shown[name].by, 2, 1, 5*time.Second
 		p.Relays = shown[name].as == check.Torn
+		p.Keeps = name == keptLate
 		if p.Lasting = shown[name].as == check.Stalled; p.Lasting {
 			p.Brokers = 3
 		}

@@ -55,6 +55,7 @@ type Node struct {
 	tempStore  *Disk         // of the current process; may be nil
 	spilled    int64         // messages that earlier processes spilled to the temp store
 	jumps      time.Duration // see ClockJumps
+	wasLimited bool          // see HasLackedSpace
 	skew       time.Duration // how far its clock is ahead
 	connectors []options.Options
 	process    *process // nil while it is down
@@ -210,6 +211,7 @@ func (n *Node) FailReads(percent int) {
 func (n *Node) Capacity(capacityBytes, reserveBytes int64) {
 	n.w.trace("%s: disk limited to %d bytes", n.cfg.Name, capacityBytes)
 	n.limited = capacityBytes > 0
+	n.wasLimited = n.wasLimited || n.limited
 	n.disk.store.SetCapacity(capacityBytes, reserveBytes)
 	for _, m := range n.machines() {
 		m.SetCapacity(capacityBytes, reserveBytes)
@@ -596,6 +598,7 @@ func (n *Node) Policy(d message.Destination) *policy.Entry {
 func (n *Node) LimitFreeSpace(freeBytes int64) {
 	n.w.trace("%s: %d bytes are left on its disks", n.cfg.Name, freeBytes)
 	n.limited = true
+	n.wasLimited = true
 	for _, x := range n.disks() {
 		x.store.SetCapacity(x.store.Space().UsedBytes+freeBytes, 8000)
 	}

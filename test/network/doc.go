@@ -195,6 +195,8 @@
 //	    Acts like hopwire move, and prints the result when the move has ended.
 //	retry a q.DLQ [every=100ms] [dryRun]
 //	    Acts like hopwire retry, and prints the result when the retry has ended.
+//	consumed a q.orders · replay a q.orders q.other [every=100ms]
+//	    Act like hopwire browse --consumed and hopwire copy --consumed.
 //	purge a q.orders
 //	    Acts like the purge of the queue's MBean, and prints the result.
 //	unsubscribe b as CB1 durable=name [tries]

@@ -128,7 +128,7 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
 		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
-		newDurableChecker(x), tailChecker{x}, transactionChecker{x},
+		newDurableChecker(x), tailChecker{x}, transactionChecker{x}, keptChecker{x},
 		distanceChecker{x, map[journey]bool{}}}
 	if m.mesh != nil {
 		m.checkers = append(m.checkers, m.mesh)

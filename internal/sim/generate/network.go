@@ -26,7 +26,7 @@ func (g *generator) network() {
 		if g.has(Mixed) {
 			options = g.brokerOptions()
 		}
-		own := options + g.scheduler() + g.roaming()
+		own := options + g.scheduler() + g.roaming() + g.keepConsumed()
 		g.configurations[name] = fmt.Sprint(g.members(name, activeMQ)+when(g.Hubs, "hubLinks=1"),
 			own+g.prioritize(name, own+g.virtual(name == fed)),
 			when(g.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", g.millis(5, 900, 900)),

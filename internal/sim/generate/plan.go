@@ -129,6 +129,8 @@ type Plan struct {
 	// Relays adds applications whose transactions receive and send. Draw never sets it; see
 	// withRelays.
 	Relays bool
+	// Keeps gives the brokers keepConsumed. Draw never sets it.
+	Keeps bool
 	// Lasting adds faults that do not heal. Draw never sets it; see withLastingFaults.
 	Lasting bool
 	// Mesh, if not nil, lets clients roam and adds maintenance. Draw never sets it; see withMesh.

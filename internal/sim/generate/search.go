@@ -23,6 +23,7 @@ type Search struct {
 	Handwritten  bool      // see Plan
 	Replicated   bool      // see Plan
 	Relays       bool      // see Plan
+	Keeps        bool      // see Plan
 	Lasting      bool      // see Plan
 	Mesh         *Mesh     // see Plan
 	Workers      bool      // runs without faults, which check for waste
@@ -66,6 +67,7 @@ func (s Search) Script(seed uint64) Script {
 	}
 	p := Draw(seed)
 	p.Given, p.Replicated = s.Given, s.Replicated
+	p.Keeps = s.Keeps
 	if s.Hubs {
 		p.withHubs()
 	}

@@ -2,6 +2,8 @@ package script
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,6 +60,33 @@ func (s *Script) retry(l line, n *sim.Node) error {
 	s.apply(n, request, func(r admin.Result) {
 		s.printf("retried %d, left %d", r.Done, r.NotRetried)
 	})
+	return nil
+}
+
+// consumed lists the consumed messages that a queue keeps, as hopwire browse --consumed does.
+func (s *Script) consumed(l line, n *sim.Node) error {
+	byClient := map[string][]message.MessageID{}
+	request := admin.Request{Action: admin.List, Queue: destination(l.word(1)), Consumed: true,
+		Visit: func(x admin.Listed) bool {
+			client := x.Consumption.ClientID
+			byClient[client] = append(byClient[client], x.Message.ID)
+			return true
+		}}
+	s.apply(n, request, func(r admin.Result) {
+		s.printf("%s keeps %d", n.Name(), r.Done)
+		for _, client := range slices.Sorted(maps.Keys(byClient)) {
+			s.printMessages(byClient[client], "  consumed by %s", client)
+		}
+	})
+	s.w.Run(100 * time.Millisecond)
+	return nil
+}
+
+// replay copies consumed messages, as hopwire copy --consumed does.
+func (s *Script) replay(l line, n *sim.Node) error {
+	request := admin.Request{Action: admin.Copy, Queue: destination(l.word(1)), Consumed: true,
+		To: destination(l.word(2)), Interval: l.time("every", 0)}
+	s.apply(n, request, func(r admin.Result) { s.printf("replayed %d", r.Done) })
 	return nil
 }
 
