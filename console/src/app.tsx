@@ -2,7 +2,7 @@
 
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { hasBridges, leave, mayChange, outage, overview, session } from "./api/live";
+import { hasBridges, leave, logIn, mayChange, outage, overview, session } from "./api/live";
 import { AskedBroker, useQuery } from "./api/query";
 import type { Health, Overview } from "./api/schema";
 import { clock, compact, sentence } from "./format";
@@ -172,7 +172,12 @@ function Sidebar() {
       <div class="foot">
         <span class="inline">
           {session.value?.login && <Name text={session.value.user} />}
-          {session.value?.readOnly && <Badge>read-only</Badge>}
+          {session.value?.readOnly && <Badge>{session.value.operator ? "operator" : "read-only"}</Badge>}
+          {session.value?.canLogIn && (
+            <Button kind="quiet" onClick={logIn}>
+              Log in
+            </Button>
+          )}
           {session.value?.singleSignOn && (
             <Button kind="quiet" onClick={leave}>
               Sign out

@@ -3,6 +3,7 @@
 import { get, post } from "../api/client";
 import { type Coverage, reportOf } from "../api/coverage";
 import type { Destination } from "../api/lists";
+import { usesOf } from "../api/permissions";
 import { isTopic, physicalName, plural } from "../format";
 import { destinationHref, go, href, param } from "../route";
 import { Action } from "../ui/basics";
@@ -85,23 +86,21 @@ export function DestinationActions(props: { destination: Destination; coverage: 
   const queue = !isTopic(name);
   const broker = view.value;
   const purge = () => askToApply("delete", queueScope(destination, broker, coverage));
+  const { send, manage, onlyOwnDeadLetters } = usesOf(destination);
+  const ownsIt = manage && !onlyOwnDeadLetters;
   return (
     <>
-      {queue && (
-        <Action icon={paused ? "play" : "pause"} onClick={() => setPaused(name, !paused, broker)}>
-          {paused ? "Resume" : "Pause"}
-        </Action>
-      )}
-      {queue && (
-        <Action kind="danger" onClick={purge}>
-          Purge
-        </Action>
-      )}
-      <Action kind="danger" icon="trash" onClick={() => askToDelete(destination, broker, coverage)}>
+      <Action allowed={queue && ownsIt} icon={paused ? "play" : "pause"} onClick={() => setPaused(name, !paused, broker)}>
+        {paused ? "Resume" : "Pause"}
+      </Action>
+      <Action allowed={queue && manage} kind="danger" onClick={purge}>
+        Purge
+      </Action>
+      <Action allowed={ownsIt} kind="danger" icon="trash" onClick={() => askToDelete(destination, broker, coverage)}>
         Delete {queue ? "queue" : "topic"}
       </Action>
-      <Action onClick={() => askToSendFile(name, oneOf(broker))}>Send file</Action>
-      <Action kind="primary" icon="send" onClick={() => askToSend(name, oneOf(broker))}>
+      <Action allowed={send} onClick={() => askToSendFile(name, oneOf(broker))}>Send file</Action>
+      <Action allowed={send} kind="primary" icon="send" onClick={() => askToSend(name, oneOf(broker))}>
         Send
       </Action>
     </>

@@ -2,10 +2,11 @@
 
 import { apply, asApiError, messagesUrl } from "../api/client";
 import { type Coverage, gapsOf, isPartial, PartlyDone, reportOf } from "../api/coverage";
+import { usesOf } from "../api/permissions";
 import { useQuery } from "../api/query";
 import type { Applied } from "../api/schema";
 import { count, plural, shortName } from "../format";
-import { Action, Name } from "../ui/basics";
+import { Button, Name } from "../ui/basics";
 import { ask, Field, type Job, NumberField } from "../ui/dialog";
 import { Missed, onReached, type Scope } from "./scope";
 
@@ -20,10 +21,15 @@ const verbs = {
   delete: { label: "Delete", done: "Deleted", effect: "This cannot be undone." },
 };
 
+/** replay is a copy of consumed messages. */
+const replay = { label: "Replay", done: "Replayed", effect: "They arrive as new messages." };
+
 type Verb = keyof typeof verbs;
 
-function describe({ count: n, isWholeQueue }: Scope): string {
-  return `${isWholeQueue && n > 1 ? "all " : ""}${plural(n, "message")}`;
+function describe({ count: n, isWholeQueue, hasOthers, conditions }: Scope): string {
+  const messages = plural(n, conditions.consumed ? "consumed message" : "message");
+  if (hasOthers) return `your own among ${messages}`;
+  return isWholeQueue && n > 1 ? `all ${messages}` : messages;
 }
 
 /** skipped says which selected messages have stayed in the queue. */
@@ -39,13 +45,13 @@ function skipped(result: Applied): string {
   return parts.length ? ` Left in the queue: ${parts.join(", ")}.` : "";
 }
 
-function TargetField() {
+function TargetField({ initial }: { initial?: string }) {
   const queues = useQuery("destinations", { kind: ["queue"], limit: 200 }, 0).data?.items ?? [];
   return (
     <>
-      <Field label="To queue" name="to" list="queue-names" required />
+      <Field label="To queue" name="to" list="queue-names" defaultValue={initial} required />
       <datalist id="queue-names">
-        {queues.map((queue) => (
+        {queues.filter((queue) => usesOf(queue).send).map((queue) => (
           <option key={queue.name} value={queue.physicalName} />
         ))}
       </datalist>
@@ -93,8 +99,8 @@ function forecastOf(done: string, results: (Applied & Coverage)[]): string {
 }
 
 export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) => void) {
-  const { label, done, effect } = verbs[action];
-  const { queue, grep } = scope.conditions;
+  const { queue, grep, consumed } = scope.conditions;
+  const { label, done, effect } = consumed ? replay : verbs[action];
   const { selector, period } = scope.typed ?? {};
   ask({
     title: `${label} ${describe(scope)} of ${shortName(queue)}${onReached(scope)}?`,
@@ -118,9 +124,9 @@ export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) =>
             <Name text={scope.about} />
           </p>
         )}
-        <p>{effect} Messages that arrive later stay in the queue.</p>
+        <p>{effect} {consumed ? "Messages that are consumed later are left out." : "Messages that arrive later stay in the queue."}</p>
         <Missed of={scope} />
-        {(action === "move" || action === "copy") && <TargetField />}
+        {(action === "move" || action === "copy") && <TargetField initial={consumed ? shortName(queue) : undefined} />}
         {action !== "delete" && scope.count > 1 && rateField}
       </>
     ),
@@ -140,7 +146,7 @@ export function askToRetryAll(scopes: Scope[], broker: string) {
   const reached = [...new Set(scopes.flatMap((scope) => scope.reached ?? []))].toSorted();
   const reach = { broker, reached, missed: scopes[0]?.missed };
   ask({
-    title: `Retry ${plural(total, "dead letter")}${onReached(reach)}?`,
+    title: `Retry ${scopes.some((scope) => scope.hasOthers) ? "your own among " : ""}${plural(total, "dead letter")}${onReached(reach)}?`,
     confirm: "Retry",
     body: (
       <>
@@ -188,17 +194,18 @@ const addApplied = (x: Applied, y: Applied): Applied => ({
   rejected: (x.rejected ?? 0) + (y.rejected ?? 0),
 });
 
-/** MessageActions has a button for each action on the messages in scope. */
+/** MessageActions has a button for each action. It is for an operator who may manage the queue. */
 export function MessageActions(props: { scope: Scope; retry: boolean; after?: (v: Verb) => void }) {
   const open = (action: Verb) => () => askToApply(action, props.scope, props.after);
+  if (props.scope.conditions.consumed) return <Button onClick={open("copy")}>Replay</Button>;
   return (
     <>
-      {props.retry && <Action onClick={open("retry")}>Retry</Action>}
-      <Action onClick={open("move")}>Move</Action>
-      <Action onClick={open("copy")}>Copy</Action>
-      <Action kind="danger" onClick={open("delete")}>
+      {props.retry && <Button onClick={open("retry")}>Retry</Button>}
+      <Button onClick={open("move")}>Move</Button>
+      <Button onClick={open("copy")}>Copy</Button>
+      <Button kind="danger" onClick={open("delete")}>
         Delete
-      </Action>
+      </Button>
     </>
   );
 }

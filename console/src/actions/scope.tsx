@@ -4,6 +4,7 @@
 import { allBrokers, type ApplyRequest, type Found } from "../api/client";
 import { type Coverage, listOfNames } from "../api/coverage";
 import type { Destination, Placed } from "../api/lists";
+import { mayHaveOthers } from "../api/permissions";
 import type { Match } from "../api/schema";
 import { Notice } from "../ui/basics";
 import { onBrokers, remote } from "../view";
@@ -18,6 +19,8 @@ export interface Scope {
   count: number;
   /** isWholeQueue means that the cutoff is the only condition. */
   isWholeQueue?: boolean;
+  /** hasOthers means that count may include dead letters that the operator cannot act on. */
+  hasOthers?: boolean;
   /** typed has the two parts of the conditions' selector, as the operator has entered them. */
   typed?: { selector?: string; period: string };
   /** about describes a group of dead letters. */
@@ -59,12 +62,13 @@ export function queueScope(queue: Destination, broker: string, coverage: Coverag
   const { name, size, cutoff, parts = [] } = queue;
   const brokers = parts.map((part) => ({ broker: part.broker, total: part.size }));
   const counted = { unanswered: coverage.unanswered, cutoff, cutoffs: cutoffsOf(queue), brokers };
-  return { ...countedScope({ queue: name }, broker, size, counted), isWholeQueue: true };
+  const scope = countedScope({ queue: name }, broker, size, counted);
+  return { ...scope, isWholeQueue: true, hasOthers: mayHaveOthers(queue) };
 }
 
 /** rowsScope names each message by its entry, because several messages can have one id. */
 export function rowsScope(
-  queue: string,
+  source: Pick<Conditions, "queue" | "consumed">,
   broker: string,
   rows: Placed<Pick<Match, "id" | "entry">>[],
 ): Scope {
@@ -72,11 +76,11 @@ export function rowsScope(
   const reached = [...new Set(rows.flatMap((row) => row.broker ?? []))];
   if (reached.length > 1) {
     const entries = rows.map((row) => `${row.entry ?? ""}:${row.broker}`);
-    return { conditions: { queue, ids, entries }, broker, count: rows.length, reached };
+    return { conditions: { ...source, ids, entries }, broker, count: rows.length, reached };
   }
   const entries = rows.flatMap(({ entry }) => entry ?? []); // a broker of 0.9.0 has none
   return {
-    conditions: { queue, ids, entries: entries.length > 0 ? entries : undefined },
+    conditions: { ...source, ids, entries: entries.length > 0 ? entries : undefined },
     broker: reached.length > 0 ? remote(reached[0]) : broker,
     count: rows.length,
   };

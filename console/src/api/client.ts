@@ -152,16 +152,20 @@ export async function apply(
 
 /** Found is the result of a search of one broker, or of all. */
 export interface Found extends Omit<T.SearchResult, "items" | "maxSequence">, Coverage {
-  items: (T.Match & { broker?: string })[];
+  items: (T.Match & { broker?: string; deadLetterQueue?: string })[];
   maxSequence?: number;
   maxSequences?: string[];
   cutoffs?: string[];
   brokers?: { broker: string; total: number; matched: number }[];
 }
 
+/** SearchParams may have anywhere only for allBrokers. */
+export type SearchParams = QueryParams<"messages/search"> &
+  Pick<QueryParams<"all/messages/search">, "anywhere">;
+
 /** search reads a whole queue. Aborting the signal stops it. */
 export async function search(
-  params: QueryParams<"messages/search">,
+  params: SearchParams,
   broker: string,
   progress: (sofar: Found) => void,
   signal: AbortSignal,

@@ -147,3 +147,11 @@ export function startLive() {
   document.addEventListener("visibilitychange", () => (visible.value = !document.hidden));
   effect(() => (visible.value ? connect(streaming.value) : undefined));
 }
+
+/** logIn makes the browser ask for a password. If the user cancels that, nothing changes. */
+export function logIn() {
+  get("session", { login: true }, new AbortController().signal).then(
+    () => location.reload(),
+    () => undefined,
+  );
+}

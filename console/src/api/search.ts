@@ -1,7 +1,7 @@
 // A search of a whole queue, which reports its progress and can be stopped.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { asApiError, type Found, type QueryParams, search } from "./client";
+import { asApiError, type Found, search, type SearchParams } from "./client";
 import { generation, type Result } from "./query";
 
 /** Search has the result so far as its data. */
@@ -13,7 +13,7 @@ export interface Search extends Result<Found> {
 type Outcome = Omit<Search, "stop">;
 
 /** useSearch searches once, and again after each refresh. With null parameters it does not. */
-export function useSearch(params: QueryParams<"messages/search"> | null, broker: string): Search {
+export function useSearch(params: SearchParams | null, broker: string): Search {
   const query = JSON.stringify(params);
   const key = `${generation.value} ${broker} ${query}`;
   const [latest, setLatest] = useState<Outcome & { key: string }>();

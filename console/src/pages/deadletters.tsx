@@ -4,6 +4,7 @@ import { askToApply, askToRetryAll } from "../actions/messages";
 import { queueScope } from "../actions/scope";
 import { type Coverage, listOfNames } from "../api/coverage";
 import { type Destination, useDestinationList } from "../api/lists";
+import { usesOf } from "../api/permissions";
 import { isDeadLetterQueue, plural } from "../format";
 import { destinationHref } from "../route";
 import { Action, Card, Count, Empty, Name, none, PageHeader } from "../ui/basics";
@@ -37,7 +38,7 @@ function columnsOf(broker: string, coverage: Coverage): Column<Destination>[] {
       label: "Actions",
       kind: "actions",
       cell: (row) => (
-        <Action onClick={() => askToApply("retry", queueScope(row, broker, coverage))}>
+        <Action allowed={usesOf(row).manage} onClick={() => askToApply("retry", queueScope(row, broker, coverage))}>
           Retry
         </Action>
       ),
@@ -59,12 +60,12 @@ export function DeadLettersPage() {
   const total = queues?.reduce((sum, { size }) => sum + size, 0) ?? 0;
   const isCut = !!data && data.total > data.items.length;
   const about = `${isCut ? "at least " : atLeast(data)}${plural(total, "dead letter")}`;
-  const scopes = queues?.map((row) => queueScope(row, broker, data)) ?? [];
+  const scopes = queues?.filter((row) => usesOf(row).manage).map((row) => queueScope(row, broker, data)) ?? [];
   return (
     <>
       <PageHeader title="Dead letters" beside={<ViewSelect />} about={queues && about}>
         {total > 0 && !isCut && (
-          <Action kind="primary" onClick={() => askToRetryAll(scopes, broker)}>
+          <Action allowed={scopes.length > 0} kind="primary" onClick={() => askToRetryAll(scopes, broker)}>
             Retry all
           </Action>
         )}

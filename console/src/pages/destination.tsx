@@ -5,6 +5,7 @@ import { DestinationActions } from "../actions/destinations";
 import type { Coverage } from "../api/coverage";
 import { type Destination, useDestination } from "../api/lists";
 import { brokerName, hasBridges } from "../api/live";
+import { usesOf } from "../api/permissions";
 import { AskedBroker, useAskedBroker } from "../api/query";
 import { bytes, compact, count, isTopic, physicalName, plural, rate } from "../format";
 import { href, param, setParams } from "../route";
@@ -109,9 +110,18 @@ function useFocus({ parts }: Destination): string {
   return parts ? remote(param("of") || first) : asked;
 }
 
+const notReadable = (
+  <Card>
+    <Empty icon="queue" title="You may not read these messages">
+      That needs a login whose groups have the permission read. The tab Settings lists those groups.
+    </Empty>
+  </Card>
+);
+
 /** Tabs keeps everything but the main reason for waiting away from above the messages. */
 function Tabs({ of: d, coverage }: { of: Destination; coverage: Coverage }) {
   const focus = useFocus(d);
+  const { read } = usesOf(d);
   const findings = useFindings(d.name, focus, !!d.parts && !!d.attention);
   const tabs: [string, string][] = [
     ["messages", "Messages"],
@@ -142,9 +152,10 @@ function Tabs({ of: d, coverage }: { of: Destination; coverage: Coverage }) {
           </span>
         )}
       </div>
-      {tab === "messages" && !isTopic(d.name) && (
+      {tab === "messages" && !read && notReadable}
+      {tab === "messages" && read && !isTopic(d.name) && (
         <Card>
-          <Browser queue={d.name} coverage={coverage} />
+          <Browser of={d} coverage={coverage} />
         </Card>
       )}
       {tab === "brokers" && <PartsTab of={d} />}
@@ -155,7 +166,7 @@ function Tabs({ of: d, coverage }: { of: Destination; coverage: Coverage }) {
         </Card>
       )}
       <AskedBroker.Provider key={focus} value={focus}>
-        {tab === "messages" && isTopic(d.name) && <TopicMessages topic={d.name} />}
+        {tab === "messages" && read && isTopic(d.name) && <TopicMessages topic={d.name} />}
         {tab === "reasons" && <ReasonsTab findings={findings} />}
         {tab === "history" && <HistoryOf destination={d.name} peers={peersOf(findings)} />}
         {tab === "settings" && <SettingsTab name={d.name} />}

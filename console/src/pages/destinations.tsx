@@ -3,7 +3,8 @@
 import { askToCreate } from "../actions/destinations";
 import { type Coverage, isPartial, listOfNames } from "../api/coverage";
 import { type Destination, type DestinationList, useDestinationList } from "../api/lists";
-import { overview } from "../api/live";
+import { overview, session } from "../api/live";
+import { mayAct } from "../api/permissions";
 import { asking, useVerdicts } from "../api/verdicts";
 import { plural } from "../format";
 import { destinationHref, param, setParams } from "../route";
@@ -139,6 +140,7 @@ function useDestinations(kind: string) {
     search: param("search"),
     filter: param("filter"),
     advisories: param("advisories") !== "",
+    own: param("own") !== "",
     ...order(),
     ...paging(),
   });
@@ -153,6 +155,21 @@ function useDestinations(kind: string) {
   return { ...result, data: { ...result.data, items } };
 }
 
+/** OnlyOwn leaves out the destinations that the operator may neither read nor write. */
+function OnlyOwn() {
+  if (!session.value?.limited) return null;
+  return (
+    <label class="checkbox">
+      <input
+        type="checkbox"
+        checked={param("own") !== ""}
+        onChange={(event) => setParams({ own: event.currentTarget.checked, offset: 0 })}
+      />
+      Only mine
+    </label>
+  );
+}
+
 export function QueuesPage() {
   const result = useDestinations("queue");
   const counts = overview.value?.counts;
@@ -160,6 +177,7 @@ export function QueuesPage() {
   const tools = (
     <>
       <SearchField label="Search queues" />
+      <OnlyOwn />
       <Choice
         label="Filter"
         name="filter"
@@ -179,7 +197,7 @@ export function QueuesPage() {
         beside={<ViewSelect />}
         about={view.value ? summaryOf(result.data, "queue") : own}
       >
-        <Action icon="plus" onClick={() => askToCreate("queue")}>
+        <Action allowed={mayAct.value} icon="plus" onClick={() => askToCreate("queue")}>
           Create queue
         </Action>
       </PageHeader>
@@ -208,6 +226,7 @@ export function TopicsPage() {
   const tools = (
     <>
       <SearchField label="Search topics" />
+      <OnlyOwn />
       <label class="checkbox">
         <input
           type="checkbox"
@@ -225,7 +244,7 @@ export function TopicsPage() {
         beside={<ViewSelect />}
         about={view.value ? summaryOf(result.data, "topic") : own}
       >
-        <Action icon="plus" onClick={() => askToCreate("topic")}>
+        <Action allowed={mayAct.value} icon="plus" onClick={() => askToCreate("topic")}>
           Create topic
         </Action>
       </PageHeader>

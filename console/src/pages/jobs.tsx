@@ -2,6 +2,7 @@
 
 import { post } from "../api/client";
 import { type Placed, useList } from "../api/lists";
+import { mayAct } from "../api/permissions";
 import { overview } from "../api/live";
 import type { Job } from "../api/schema";
 import { dateTime, duration, exactDuration, plural, shortName } from "../format";
@@ -61,7 +62,7 @@ const columns: Column<Placed<Job>>[] = [
     label: "Actions",
     kind: "actions",
     cell: (row) => (
-      <Action kind="danger" onClick={() => askToDelete(row)}>
+      <Action allowed={mayAct.value} kind="danger" onClick={() => askToDelete(row)}>
         Delete
       </Action>
     ),

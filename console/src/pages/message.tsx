@@ -4,6 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import { ExportLink, MessageActions } from "../actions/messages";
 import { rowsScope } from "../actions/scope";
 import { brokerName } from "../api/live";
+import { usesOf } from "../api/permissions";
 import { useAskedBroker, useQuery } from "../api/query";
 import type { Body, Message, Property } from "../api/schema";
 import {
@@ -122,7 +123,8 @@ function Headers({ of: m, withId }: { of: Message; withId?: boolean }) {
         Priority: String(m.priority),
         Redeliveries: String(m.redeliveries),
         Sent: m.timestampMs ? dateTime(m.timestampMs) : "",
-        Arrived: dateTime(m.arrivedMs),
+        [m.consumed ? "Consumed" : "Arrived"]: dateTime(m.arrivedMs),
+        "Consumed by": m.consumed && `${m.consumed.clientId} on ${m.consumed.broker}`,
         Expires: m.expirationMs ? dateTime(m.expirationMs) : "never",
       }}
     />
@@ -130,7 +132,7 @@ function Headers({ of: m, withId }: { of: Message; withId?: boolean }) {
 }
 
 function Route({ message, queue }: { message: Message; queue: string }) {
-  const params = isDeadLetterQueue(queue) ? null : { destination: queue, message: message.id };
+  const params = isDeadLetterQueue(queue) || message.consumed ? null : { destination: queue, message: message.id };
   const explanation = useQuery("explain", params, 10_000).data;
   const holder = useAskedBroker() || brokerName.value;
   const brokers = [...message.route.map((step) => step.name || step.id), holder];
@@ -184,11 +186,13 @@ export function MessageView({ message, limit, withId, children }: ViewProps) {
 
 export function MessagePage() {
   const [queue, id] = [param("queue"), param("id")];
-  const result = useQuery("messages", { queue, id, entry: param("entry"), limit: 1, bodyBytes }, 0);
+  const consumed = param("consumed") ? true : undefined;
+  const { manage } = usesOf(useQuery("destination", { name: queue }, 0).data);
+  const result = useQuery("messages", { queue, consumed, id, entry: param("entry"), limit: 1, bodyBytes }, 0);
   const trace = useQuery("trace", { messageId: id }, 5000, "");
   const message = result.data?.items[0];
   const broker = useAskedBroker();
-  const scope = rowsScope(queue, broker, message ? [message] : []);
+  const scope = rowsScope({ queue, consumed }, broker, message ? [message] : []);
   const queuePage = destinationHref(queue, param("from"));
   return (
     <>
@@ -198,7 +202,7 @@ export function MessagePage() {
         parent={{ label: shortName(queue), href: queuePage }}
       >
         {message && <ExportLink scope={scope} />}
-        {message && (
+        {message && manage && (
           <MessageActions
             scope={scope}
             retry={!!message.originalDestination}

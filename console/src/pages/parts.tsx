@@ -3,6 +3,7 @@
 import { setPaused } from "../actions/destinations";
 import { listOfNames } from "../api/coverage";
 import type { Destination, Part } from "../api/lists";
+import { usesOf } from "../api/permissions";
 import { isTopic } from "../format";
 import { destinationHref } from "../route";
 import { Action, Badge, Card, Count, Name, Notice } from "../ui/basics";
@@ -56,7 +57,8 @@ export function PartsTab({ of: { name, parts = [] } }: { of: Destination }) {
 }
 
 /** PartlyPaused warns that the other brokers go on delivering. */
-export function PartlyPaused({ of: { name, partlyPaused, parts = [] } }: { of: Destination }) {
+export function PartlyPaused({ of }: { of: Destination }) {
+  const { name, partlyPaused, parts = [] } = of;
   if (!partlyPaused) return null;
   const names = (paused: boolean) =>
     listOfNames(parts.filter((part) => !!part.paused === paused).map(({ broker }) => broker));
@@ -64,7 +66,7 @@ export function PartlyPaused({ of: { name, partlyPaused, parts = [] } }: { of: D
     <Notice tone="warn">
       <span class="inline">
         <Name text={`Paused on ${names(true)}, but not on ${names(false)}.`} />
-        <Action onClick={() => setPaused(name, false, allBrokers)}>Resume on all brokers</Action>
+        <Action allowed={usesOf(of).manage} onClick={() => setPaused(name, false, allBrokers)}>Resume on all brokers</Action>
       </span>
     </Notice>
   );

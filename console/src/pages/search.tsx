@@ -49,7 +49,7 @@ export function SearchSummary({ of }: { of: Found }) {
   );
 }
 
-function groupColumns(queue: string, broker: string, found: Found): Column<DeadLetterGroup>[] {
+function groupColumns(queue: string, broker: string, found: Found, mayRetry: boolean): Column<DeadLetterGroup>[] {
   const retry = ({ id, origin, cause, count: n }: DeadLetterGroup) =>
     askToApply("retry", {
       ...searchScope({ queue, group: id }, broker, found),
@@ -65,7 +65,7 @@ function groupColumns(queue: string, broker: string, found: Found): Column<DeadL
       ) : (
         <Button onClick={() => setParams({ group: row.id, offset: 0 })}>Show</Button>
       )}
-      {row.origin && <Action onClick={() => retry(row)}>Retry</Action>}
+      {row.origin && <Action allowed={mayRetry} onClick={() => retry(row)}>Retry</Action>}
     </>
   );
   return [
@@ -86,7 +86,8 @@ const groupedAtOnce = 20_000;
 /** More groups would push the messages off the first screen. */
 const firstGroups = 3;
 
-export function DeadLetterGroups({ queue, total }: { queue: string; total: number }) {
+export function DeadLetterGroups(props: { queue: string; total: number; mayRetry: boolean }) {
+  const { queue, total, mayRetry } = props;
   const [wanted, setWanted] = useState(total <= groupedAtOnce);
   const [all, setAll] = useState(false);
   // A limit of 0 would be left out of the request.
@@ -104,7 +105,7 @@ export function DeadLetterGroups({ queue, total }: { queue: string; total: numbe
       {result && (
         <Table
           rows={all ? result.groups : result.groups.slice(0, firstGroups)}
-          columns={groupColumns(queue, view.value, result)}
+          columns={groupColumns(queue, view.value, result, mayRetry)}
           rowKey={(row) => row.id}
         />
       )}

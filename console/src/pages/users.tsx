@@ -13,7 +13,9 @@ const useOf = (row: User | UserSource) => (row.for === "http" ? "Console and API
 
 const httpRoles: Record<string, string> = {
   admin: "administrator",
+  operator: "operator",
   readOnly: "read-only",
+  monitor: "figures only",
   none: "no access",
 };
 

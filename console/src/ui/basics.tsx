@@ -76,9 +76,9 @@ export function Button({ icon, kind, label, children, ...rest }: ButtonProps) {
   );
 }
 
-/** Action is a button that changes the broker. A read-only user does not see it. */
-export function Action(props: ButtonProps) {
-  return mayChange.value ? <Button {...props} /> : null;
+/** Action is a button that changes the broker. By default only an administrator sees it. */
+export function Action({ allowed = mayChange.value, ...props }: ButtonProps & { allowed?: boolean }) {
+  return allowed ? <Button {...props} /> : null;
 }
 
 interface HeaderProps extends Children {

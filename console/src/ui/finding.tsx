@@ -7,6 +7,7 @@ import { setPaused } from "../actions/destinations";
 import { askToApply } from "../actions/messages";
 import { queueScope } from "../actions/scope";
 import { brokerName, overview } from "../api/live";
+import { usesOf } from "../api/permissions";
 import { useQuery } from "../api/query";
 import type { Attention, Finding } from "../api/schema";
 import { count, isDeadLetterQueue, plural, sentence, shortName } from "../format";
@@ -71,10 +72,11 @@ const usersOfLimit: Record<string, ComponentChildren> = {
   xaBranches: branches,
 };
 
-function RetryButton({ queue }: { queue: string }) {
+function QueueFix({ queue, fix }: { queue: string; fix: "Retry" | "Resume" }) {
   const { data } = useQuery("destination", { name: queue }, 2000, "");
   if (!data) return null;
-  return <Action onClick={() => askToApply("retry", queueScope(data, ""))}>Retry</Action>;
+  const run = () => fix === "Retry" ? askToApply("retry", queueScope(data, "")) : setPaused(queue, false, "");
+  return <Action allowed={usesOf(data).manage} onClick={run}>{fix}</Action>;
 }
 
 /** Fix is the button for a finding of this broker, if the console has one. */
@@ -82,10 +84,10 @@ function Fix({ of: finding }: { of: Finding }) {
   const { part, subject, reason, limit } = finding;
   const queue = destinationOf(finding);
   if (queue && reason === "PAUSED") {
-    return <Action onClick={() => setPaused(queue, false, "")}>Resume</Action>;
+    return <QueueFix queue={queue} fix="Resume" />;
   }
   if (queue && isDeadLetterQueue(queue) && !limit) {
-    return <RetryButton queue={queue} />;
+    return <QueueFix queue={queue} fix="Retry" />;
   }
   if (part === "bridge") {
     const stopped = overview.value?.status.bridges.find(
