@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,34 +16,52 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func TestActionsAreExactOnAMeshOfInit(t *testing.T) {
+// securedMesh is two brokers with the files of hopwire init --mesh.
+type securedMesh struct {
+	t       *testing.T
+	dir     string
+	hosts   []string
+	console string // of the first host
+}
+
+// startSecuredMesh lets edit change each host's directory conf first. The files have fixed ports,
+// so each mesh has loopback addresses of its own: from the process id, and from firstHost on.
+func startSecuredMesh(t *testing.T, firstHost int, edit func(conf string)) *securedMesh {
+	t.Helper()
 	need.Slow(t)
 	need.Chromium(t)
 	need.Linux(t)
-	// The files have fixed ports, so each process of tests takes loopback addresses of its own.
 	subnet := fmt.Sprintf("127.%d.%d.", 100+os.Getpid()/256%100, os.Getpid()%256)
-	hosts := []string{subnet + "1", subnet + "2"}
-	dir := filepath.Join(t.TempDir(), "prod")
-	out, err := broker.Command(t, "init", "--mesh", "--hosts", strings.Join(hosts, ","), dir).
+	m := &securedMesh{t: t, dir: filepath.Join(t.TempDir(), "prod"),
+		hosts: []string{fmt.Sprint(subnet, firstHost), fmt.Sprint(subnet, firstHost+1)}}
+	out, err := m.command("init", "--mesh", "--hosts", strings.Join(m.hosts, ","), m.dir).
 		CombinedOutput()
 	if err != nil {
 		t.Fatalf("hopwire init: %v\n%s", err, out)
 	}
-	for _, host := range hosts {
-		p := child.Start(t, broker.Command(t, "start", filepath.Join(dir, host, "conf", "activemq.xml")))
-		t.Cleanup(p.Kill)
+	for _, host := range m.hosts {
+		conf := filepath.Join(m.dir, host, "conf")
+		edit(conf)
+		t.Cleanup(child.Start(t, m.command("start", filepath.Join(conf, "activemq.xml"))).Kill)
 	}
-	console := cluster.ConsoleURL(hosts[0])
+	m.console = cluster.ConsoleURL(m.hosts[0])
 	wait.For(t, wait.Timeout, "the whole mesh", func() (string, bool) {
-		out, err := broker.Command(t, "list", "queues", "--all-brokers", "--url", console, "--user",
-			cluster.ConsoleUser, "--password-file", dir+"/admin/console-password",
-			"--ca", dir+"/applications/ca.pem").CombinedOutput()
-		return string(out), err == nil && strings.Contains(string(out), hosts[1])
+		out, err := m.command("list", "queues", "--all-brokers", "--url", m.console, "--user",
+			cluster.ConsoleUser, "--password-file", m.dir+"/admin/console-password",
+			"--ca", m.dir+"/applications/ca.pem").CombinedOutput()
+		return string(out), err == nil && strings.Contains(string(out), m.hosts[1])
 	})
+	return m
+}
+
+func (m *securedMesh) command(args ...string) *exec.Cmd { return broker.Command(m.t, args...) }
+
+func TestActionsAreExactOnAMeshOfInit(t *testing.T) {
+	m := startSecuredMesh(t, 1, func(string) {})
 	secret := func(name string) string {
-		return strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(dir, name)))(t)))
+		return strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(m.dir, name)))(t)))
 	}
-	runSteps(t, "secured.js", map[string]string{"console": console + "/", "first": hosts[0],
-		"other": hosts[1], "password": secret("admin/console-password"),
+	runSteps(t, "secured.js", map[string]string{"console": m.console + "/", "first": m.hosts[0],
+		"other": m.hosts[1], "password": secret("admin/console-password"),
 		"appPassword": secret("applications/password")})
 }
