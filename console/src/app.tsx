@@ -172,7 +172,9 @@ function Sidebar() {
       <div class="foot">
         <span class="inline">
           {session.value?.login && <Name text={session.value.user} />}
-          {session.value?.readOnly && <Badge>{session.value.operator ? "operator" : "read-only"}</Badge>}
+          {session.value?.readOnly && (
+            <Badge>{session.value.operator ? "operator" : "read-only"}</Badge>
+          )}
           {session.value?.canLogIn && (
             <Button kind="quiet" onClick={logIn}>
               Log in

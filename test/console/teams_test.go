@@ -29,7 +29,8 @@ func TestATeamFollowsItsGuideOnASecuredMesh(t *testing.T) {
 	entries, user, policy := blocks[0][2], blocks[1][2], blocks[2][2]
 	m := startSecuredMesh(t, 10, func(conf string) {
 		const start, end = `<policyEntry queue=">"`, "/>\n"
-		replaceIn(t, conf+"/activemq.xml", start, strings.TrimSuffix(policy, end))
+		replaceIn(t, conf+"/activemq.xml", start,
+			strings.TrimSuffix(policy, end)+` expireMessagesPeriod="200"`)
 		replaceIn(t, conf+"/activemq.xml", "</authorizationEntries>", entries+"</authorizationEntries>")
 		replaceIn(t, conf+"/console-users.properties", "\nadmin:",
 			"\n"+strings.Replace(user, "PASSWORD", annPassword, 1)+"admin:")

@@ -90,17 +90,33 @@ export function DestinationActions(props: { destination: Destination; coverage: 
   const ownsIt = manage && !onlyOwnDeadLetters;
   return (
     <>
-      <Action allowed={queue && ownsIt} icon={paused ? "play" : "pause"} onClick={() => setPaused(name, !paused, broker)}>
+      <Action
+        allowed={queue && ownsIt}
+        icon={paused ? "play" : "pause"}
+        onClick={() => setPaused(name, !paused, broker)}
+      >
         {paused ? "Resume" : "Pause"}
       </Action>
       <Action allowed={queue && manage} kind="danger" onClick={purge}>
         Purge
       </Action>
-      <Action allowed={ownsIt} kind="danger" icon="trash" onClick={() => askToDelete(destination, broker, coverage)}>
+      <Action
+        allowed={ownsIt}
+        kind="danger"
+        icon="trash"
+        onClick={() => askToDelete(destination, broker, coverage)}
+      >
         Delete {queue ? "queue" : "topic"}
       </Action>
-      <Action allowed={send} onClick={() => askToSendFile(name, oneOf(broker))}>Send file</Action>
-      <Action allowed={send} kind="primary" icon="send" onClick={() => askToSend(name, oneOf(broker))}>
+      <Action allowed={send} onClick={() => askToSendFile(name, oneOf(broker))}>
+        Send file
+      </Action>
+      <Action
+        allowed={send}
+        kind="primary"
+        icon="send"
+        onClick={() => askToSend(name, oneOf(broker))}
+      >
         Send
       </Action>
     </>

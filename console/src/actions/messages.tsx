@@ -51,9 +51,11 @@ function TargetField({ initial }: { initial?: string }) {
     <>
       <Field label="To queue" name="to" list="queue-names" defaultValue={initial} required />
       <datalist id="queue-names">
-        {queues.filter((queue) => usesOf(queue).send).map((queue) => (
-          <option key={queue.name} value={queue.physicalName} />
-        ))}
+        {queues
+          .filter((queue) => usesOf(queue).send)
+          .map((queue) => (
+            <option key={queue.name} value={queue.physicalName} />
+          ))}
       </datalist>
     </>
   );
@@ -124,9 +126,16 @@ export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) =>
             <Name text={scope.about} />
           </p>
         )}
-        <p>{effect} {consumed ? "Messages that are consumed later are left out." : "Messages that arrive later stay in the queue."}</p>
+        <p>
+          {effect}{" "}
+          {consumed
+            ? "Messages that are consumed later are left out."
+            : "Messages that arrive later stay in the queue."}
+        </p>
         <Missed of={scope} />
-        {(action === "move" || action === "copy") && <TargetField initial={consumed ? shortName(queue) : undefined} />}
+        {(action === "move" || action === "copy") && (
+          <TargetField initial={consumed ? shortName(queue) : undefined} />
+        )}
         {action !== "delete" && scope.count > 1 && rateField}
       </>
     ),

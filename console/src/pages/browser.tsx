@@ -141,7 +141,10 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
     scope = { ...searchScope(filter, broker, found), typed: entered };
     label = `${count(found.matched)} found`;
   } else if (!filters && page.data) {
-    scope = { ...countedScope({ queue, consumed }, broker, page.data.total, page.data), isWholeQueue: true };
+    scope = {
+      ...countedScope({ queue, consumed }, broker, page.data.total, page.data),
+      isWholeQueue: true,
+    };
     label = `All ${count(page.data.total)}`;
   }
   const dead = !place && (isDeadLetterQueue(queue) || browsed.some(isDeadLetter));
@@ -155,7 +158,9 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
 
   return (
     <>
-      {dead && !!page.data?.total && <DeadLetterGroups queue={queue} total={page.data.total} mayRetry={manage} />}
+      {dead && !!page.data?.total && (
+        <DeadLetterGroups queue={queue} total={page.data.total} mayRetry={manage} />
+      )}
       <div class="toolbar">
         {!!kept?.periodMs && <Choice label="Messages shown" name="place" options={places} />}
         <Conditions onType={(change) => setTyped((old) => ({ ...old, ...change }))} />
@@ -190,7 +195,10 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
                 (total && (filters || offset) ? (
                   noMatch
                 ) : (
-                  <Empty icon="queue" title={consumed ? "No consumed message is kept" : "The queue is empty"} />
+                  <Empty
+                    icon="queue"
+                    title={consumed ? "No consumed message is kept" : "The queue is empty"}
+                  />
                 ))}
               <Pager shown={rows.length} total={filters ? undefined : total} more={more} />
             </>

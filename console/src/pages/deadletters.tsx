@@ -38,7 +38,10 @@ function columnsOf(broker: string, coverage: Coverage): Column<Destination>[] {
       label: "Actions",
       kind: "actions",
       cell: (row) => (
-        <Action allowed={usesOf(row).manage} onClick={() => askToApply("retry", queueScope(row, broker, coverage))}>
+        <Action
+          allowed={usesOf(row).manage}
+          onClick={() => askToApply("retry", queueScope(row, broker, coverage))}
+        >
           Retry
         </Action>
       ),
@@ -60,12 +63,17 @@ export function DeadLettersPage() {
   const total = queues?.reduce((sum, { size }) => sum + size, 0) ?? 0;
   const isCut = !!data && data.total > data.items.length;
   const about = `${isCut ? "at least " : atLeast(data)}${plural(total, "dead letter")}`;
-  const scopes = queues?.filter((row) => usesOf(row).manage).map((row) => queueScope(row, broker, data)) ?? [];
+  const scopes =
+    queues?.filter((row) => usesOf(row).manage).map((row) => queueScope(row, broker, data)) ?? [];
   return (
     <>
       <PageHeader title="Dead letters" beside={<ViewSelect />} about={queues && about}>
         {total > 0 && !isCut && (
-          <Action allowed={scopes.length > 0} kind="primary" onClick={() => askToRetryAll(scopes, broker)}>
+          <Action
+            allowed={scopes.length > 0}
+            kind="primary"
+            onClick={() => askToRetryAll(scopes, broker)}
+          >
             Retry all
           </Action>
         )}

@@ -9,8 +9,10 @@ export function KeptNote({ of }: { of: Kept }) {
   return (
     <p class="footnote">
       Consumed persistent messages are kept for {exactDuration(of.periodMs)}.
-      {of.messages > 0 && ` They take ${bytes(of.bytes)}, and go back to ${dateTime(of.oldestAtMs)}.`}
-      {missing > 0 && ` For lack of space, ${plural(missing, "message")} could not be kept that long.`}
+      {of.messages > 0 &&
+        ` They take ${bytes(of.bytes)}, and go back to ${dateTime(of.oldestAtMs)}.`}
+      {missing > 0 &&
+        ` For lack of space, ${plural(missing, "message")} could not be kept that long.`}
     </p>
   );
 }

@@ -132,7 +132,10 @@ function Headers({ of: m, withId }: { of: Message; withId?: boolean }) {
 }
 
 function Route({ message, queue }: { message: Message; queue: string }) {
-  const params = isDeadLetterQueue(queue) || message.consumed ? null : { destination: queue, message: message.id };
+  const params =
+    isDeadLetterQueue(queue) || message.consumed
+      ? null
+      : { destination: queue, message: message.id };
   const explanation = useQuery("explain", params, 10_000).data;
   const holder = useAskedBroker() || brokerName.value;
   const brokers = [...message.route.map((step) => step.name || step.id), holder];
@@ -188,7 +191,11 @@ export function MessagePage() {
   const [queue, id] = [param("queue"), param("id")];
   const consumed = param("consumed") ? true : undefined;
   const { manage } = usesOf(useQuery("destination", { name: queue }, 0).data);
-  const result = useQuery("messages", { queue, consumed, id, entry: param("entry"), limit: 1, bodyBytes }, 0);
+  const result = useQuery(
+    "messages",
+    { queue, consumed, id, entry: param("entry"), limit: 1, bodyBytes },
+    0,
+  );
   const trace = useQuery("trace", { messageId: id }, 5000, "");
   const message = result.data?.items[0];
   const broker = useAskedBroker();

@@ -66,7 +66,9 @@ export function PartlyPaused({ of }: { of: Destination }) {
     <Notice tone="warn">
       <span class="inline">
         <Name text={`Paused on ${names(true)}, but not on ${names(false)}.`} />
-        <Action allowed={usesOf(of).manage} onClick={() => setPaused(name, false, allBrokers)}>Resume on all brokers</Action>
+        <Action allowed={usesOf(of).manage} onClick={() => setPaused(name, false, allBrokers)}>
+          Resume on all brokers
+        </Action>
       </span>
     </Notice>
   );

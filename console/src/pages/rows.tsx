@@ -39,7 +39,14 @@ const stateOf = (row: Row) => (row.deadLetterQueue ? "dead letter" : words(row.s
 /** columnsOf takes the value of the parameter place, which is "" for the waiting messages. */
 export function columnsOf(queue: string, at: string, place: string): Column<Row>[] {
   const pageOfRow = ({ id, entry, broker = at, deadLetterQueue = queue, consumed }: Row) =>
-    href("message", { queue: deadLetterQueue, id, entry, consumed: !!consumed, at: broker, from: param("at") });
+    href("message", {
+      queue: deadLetterQueue,
+      id,
+      entry,
+      consumed: !!consumed,
+      at: broker,
+      from: param("at"),
+    });
   const hasBadge = (row: Row) => place === "anywhere" || (!place && row.state !== "pending");
   const consumer: Column<Row> = {
     label: "Consumed by",
@@ -68,7 +75,8 @@ export function columnsOf(queue: string, at: string, place: string): Column<Row>
   ];
 }
 
-export const keyOf = (row: Row) => `${row.broker} ${row.state} ${row.entry} ${row.id} ${row.arrivedMs}`;
+export const keyOf = (row: Row) =>
+  `${row.broker} ${row.state} ${row.entry} ${row.id} ${row.arrivedMs}`;
 
 /** checkColumn keeps the ticks of the other pages. */
 export function checkColumn(page: Row[], ticked: Row[], set: (ticked: Row[]) => void): Column<Row> {
@@ -100,4 +108,3 @@ export function checkColumn(page: Row[], ticked: Row[], set: (ticked: Row[]) => 
     ),
   };
 }
-

@@ -49,7 +49,12 @@ export function SearchSummary({ of }: { of: Found }) {
   );
 }
 
-function groupColumns(queue: string, broker: string, found: Found, mayRetry: boolean): Column<DeadLetterGroup>[] {
+function groupColumns(
+  queue: string,
+  broker: string,
+  found: Found,
+  mayRetry: boolean,
+): Column<DeadLetterGroup>[] {
   const retry = ({ id, origin, cause, count: n }: DeadLetterGroup) =>
     askToApply("retry", {
       ...searchScope({ queue, group: id }, broker, found),
@@ -65,7 +70,11 @@ function groupColumns(queue: string, broker: string, found: Found, mayRetry: boo
       ) : (
         <Button onClick={() => setParams({ group: row.id, offset: 0 })}>Show</Button>
       )}
-      {row.origin && <Action allowed={mayRetry} onClick={() => retry(row)}>Retry</Action>}
+      {row.origin && (
+        <Action allowed={mayRetry} onClick={() => retry(row)}>
+          Retry
+        </Action>
+      )}
     </>
   );
   return [

@@ -77,7 +77,10 @@ export function Button({ icon, kind, label, children, ...rest }: ButtonProps) {
 }
 
 /** Action is a button that changes the broker. By default only an administrator sees it. */
-export function Action({ allowed = mayChange.value, ...props }: ButtonProps & { allowed?: boolean }) {
+export function Action({
+  allowed = mayChange.value,
+  ...props
+}: ButtonProps & { allowed?: boolean }) {
   return allowed ? <Button {...props} /> : null;
 }
 

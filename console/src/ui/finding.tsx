@@ -75,8 +75,13 @@ const usersOfLimit: Record<string, ComponentChildren> = {
 function QueueFix({ queue, fix }: { queue: string; fix: "Retry" | "Resume" }) {
   const { data } = useQuery("destination", { name: queue }, 2000, "");
   if (!data) return null;
-  const run = () => fix === "Retry" ? askToApply("retry", queueScope(data, "")) : setPaused(queue, false, "");
-  return <Action allowed={usesOf(data).manage} onClick={run}>{fix}</Action>;
+  const run = () =>
+    fix === "Retry" ? askToApply("retry", queueScope(data, "")) : setPaused(queue, false, "");
+  return (
+    <Action allowed={usesOf(data).manage} onClick={run}>
+      {fix}
+    </Action>
+  );
 }
 
 /** Fix is the button for a finding of this broker, if the console has one. */
