@@ -71,7 +71,7 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, x *refusal) {
 		x.write(w, r)
 		return
 	}
-	sso := s.logins.signOn
+	sso := cmp.Or(s.logins, s.brokerUsers).signOn
 	if sso != nil && sso.wants(r) {
 		http.Redirect(w, r, sso.base(r)+"sso/login", http.StatusFound)
 		return

@@ -119,7 +119,7 @@ func (g guard) Remove(ctx context.Context, destination, cutoff string) (*manage.
 	if err != nil {
 		return nil, err
 	}
-	if o != nil && parse(destination).IsQueue() {
+	if d := parse(destination); o != nil && d.IsQueue() && len(o.deadLetters.Sources(d)) > 0 {
 		ofOthers := context.WithValue(ctx, permitKey{}, foreign{&permit{operator: o, perms: toManage}})
 		found, err := g.Operations.Search(ofOthers,
 			operate.SearchRequest{Queue: destination, Shown: operate.Shown{Cutoff: cutoff}}, nil)
@@ -128,7 +128,7 @@ func (g guard) Remove(ctx context.Context, destination, cutoff string) (*manage.
 		}
 		if found.Matched > 0 {
 			return nil, message.Errorf(message.Denied, "%s has dead letters of destinations that user"+
-				" %.100q may not manage; purge it to delete the user's own", parse(destination), o.User)
+				" %.100q may not manage; purge it to delete the user's own", d, o.User)
 		}
 		cutoff = found.Cutoff // it fails if another message arrives meanwhile
 	}
@@ -192,8 +192,8 @@ func (g guard) AsClient(ctx context.Context, destination string, consumes bool,
 			return o.refuse(toRead, d)
 		}
 		// A consumer takes whichever message is next, and a wildcard may match any dead letter queue.
-		mayMatch := func(target message.Destination) bool { return !o.seesAll(target) }
-		if !o.seesAll(d) || slices.ContainsFunc(o.deadLetters.SharedIn(d), mayMatch) {
+		hasHidden := func(target message.Destination) bool { return !o.seesAll(target) }
+		if !o.seesAll(d) || slices.ContainsFunc(o.deadLetters.SharedIn(d), hasHidden) {
 			return message.Errorf(message.Denied, "%.200s can have dead letters that user %.100q may not"+
 				" read; browse it with the console or the JSON API", d, o.User)
 		}

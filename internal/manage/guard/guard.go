@@ -64,7 +64,8 @@ type operator struct {
 	*manage.OperatorLimits
 	user        *message.Principal
 	broker      Broker
-	deadLetters *inspect.DeadLetterTargets
+	deadLetters *inspect.DeadLetterTargets   // empty for an operator who is Blind
+	seen        map[message.Destination]bool // the results of seesAll
 }
 
 // operatorOf returns nil for an operator from whom no destination is hidden.
@@ -73,11 +74,15 @@ func (g guard) operatorOf(ctx context.Context) (*operator, error) {
 	if limits == nil || (!limits.Blind && g.broker.AuthorizationMap() == nil) {
 		return nil, nil
 	}
-	deadLetters, err := g.broker.DeadLetterTargets(ctx)
-	if err != nil {
-		return nil, err
+	o := &operator{OperatorLimits: limits, user: limits.Principal(), broker: g.broker,
+		deadLetters: &inspect.DeadLetterTargets{}, seen: map[message.Destination]bool{}}
+	if !limits.Blind { // a scrape makes thousands of queries, and needs no more of the loop
+		var err error
+		if o.deadLetters, err = g.broker.DeadLetterTargets(ctx); err != nil {
+			return nil, err
+		}
 	}
-	return &operator{limits, limits.Principal(), g.broker, deadLetters}, nil
+	return o, nil
 }
 
 // has reports whether the operator has permissions on a destination, on each member of a list, and
@@ -111,7 +116,7 @@ func (o *operator) hasSome(perms []access.Permission, d message.Destination) boo
 		return true
 	}
 	sources := o.deadLetters.Sources(d)
-	if o.Blind || len(sources) == 0 {
+	if len(sources) == 0 {
 		return false
 	}
 	for _, perm := range perms {
@@ -130,14 +135,16 @@ func (o *operator) hasSome(perms []access.Permission, d message.Destination) boo
 // seesAll reports whether the operator may read every message that a destination can have,
 // including the dead letters of others. The zero value stands for all destinations.
 func (o *operator) seesAll(d message.Destination) bool {
-	if o.has(toRead, everything) {
-		return true
+	if sees, isKnown := o.seen[d]; isKnown {
+		return sees
 	}
 	isHidden := func(source message.Destination) bool { return !o.has(toRead, source) }
 	hasHidden := func(member message.Destination) bool {
 		return slices.ContainsFunc(o.deadLetters.Sources(member), isHidden)
 	}
-	return o.has(toRead, d) && !slices.ContainsFunc(d.Split(), hasHidden)
+	o.seen[d] = o.has(toRead, everything) ||
+		(o.has(toRead, d) && !slices.ContainsFunc(d.Split(), hasHidden))
+	return o.seen[d]
 }
 
 var permissionNames = [...]string{access.Read: "read", access.Write: "write", access.Admin: "admin"}
