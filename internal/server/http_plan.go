@@ -34,7 +34,8 @@ type HTTPOptions struct {
 	FromFile bool
 
 	// Users is the path of a file with lines NAME: PASSWORD, ROLE. Users with the role admin may
-	// change the broker, and all others may read. An address other than loopback needs users.
+	// change the broker. Other roles are groups of the authorization map, and hopwire-operator lets a
+	// user act on its destinations. An address other than loopback needs users.
 	Users string
 	// Realm names a realm of login.config that checks the logins in place of Users. Its groups admin
 	// and admins may change the broker, and viewer and viewers may read.
@@ -120,10 +121,11 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 		warnings = append(warnings, fmt.Sprintf("%s: the web server has no login, so it listens on %s"+
 			" only; add --http-users FILE to serve other machines", plan.Pos, loopback))
 	}
-	if !plan.HasLogin() && demandsLogins(s.config.Broker()) && len(o.Hosts) > 0 {
-		warnings = append(warnings, "clients must log in, but the HTTP port has no users and trusts the"+
-			" proxy of --http-host, so any user of this machine can read and delete messages; add"+
-			" --http-users FILE")
+	// Any user of the machine can pose as the proxy that Hosts names.
+	isOpen := !demandsLogins(s.config.Broker()) || len(o.Hosts) > 0
+	if !plan.HasLogin() && s.config.Broker().Authenticates() && isOpen {
+		warnings = append(warnings, "clients must log in, but the HTTP port has no login, so any user of"+
+			" this machine can read and delete messages; add --http-users FILE")
 	}
 	plan.Ports = plan.ServedPorts()
 	for i := range plan.Ports {

@@ -2,9 +2,12 @@ package web
 
 import (
 	"context"
+	"crypto/sha256"
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync"
+	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
@@ -71,15 +74,43 @@ func (l *logins) hasOwnRole(p message.Principal) bool {
 // demands logins. Monitoring tools often send a default password, so a wrong login counts as none.
 // Only the console's request to log in is refused, which makes the browser ask for a password.
 func (s *Server) checkBrokerUser(r *http.Request) (api.Session, *refusal) {
-	if r.URL.Path == metrics.Path {
+	if r.URL.Path == api.Prefix+"/session" && r.URL.Query().Get("login") == "true" {
+		return s.brokerUsers.check(r, true)
+	}
+	login := sha256.Sum256([]byte(r.Header.Get("Authorization")))
+	if r.URL.Path == metrics.Path || s.wrongLogins.has(login) {
 		return anonymous(), nil
 	}
 	session, refused := s.brokerUsers.check(r, true)
-	wantsLogin := r.URL.Path == api.Prefix+"/session" && r.URL.Query().Get("login") == "true"
-	if refused != nil && !wantsLogin {
-		return anonymous(), nil
+	if refused == nil {
+		return session, nil
 	}
-	return session, refused
+	if refused.status == http.StatusUnauthorized {
+		s.wrongLogins.add(login)
+	}
+	return anonymous(), nil
+}
+
+// wrongLogins remembers refused logins for cacheTime. The throttle would otherwise slow a tool that
+// sends the same wrong password with each of its many requests.
+type wrongLogins struct {
+	mu    sync.Mutex
+	until map[digest]time.Time
+}
+
+func (w *wrongLogins) has(login digest) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Now().Before(w.until[login])
+}
+
+func (w *wrongLogins) add(login digest) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.until == nil || len(w.until) >= maxCached {
+		w.until = map[digest]time.Time{}
+	}
+	w.until[login] = time.Now().Add(cacheTime)
 }
 
 // narrowed returns the limits of a session within those that another broker has passed on. So

@@ -91,7 +91,8 @@ type Server struct {
 	files   *fileSite // nil without a file server
 	site    atomic.Pointer[site]
 
-	brokerUsers  *logins                   // nil if the port has a login, or the broker demands none
+	brokerUsers  *logins // nil if the port has a login, or the broker demands none
+	wrongLogins  wrongLogins
 	sourceLogged atomic.Pointer[time.Time] // see logged
 }
 

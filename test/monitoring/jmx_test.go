@@ -108,6 +108,7 @@ func TestTheJMXPort(t *testing.T) {
 		"-Djavax.net.ssl.trustStore="+certs.File(t, "trust.jks", certs.JKS(nil, identity)))
 	for name, test := range map[string]func(*testing.T, operator){
 		"has the users and roles of the HTTP port": testJMXRoles,
+		"obeys the authorization map":              testJMXPermissions,
 		"reads jmx.password and jmx.access":        testJMXFiles,
 		"refuses what it does not serve":           testJMXRefusals,
 		"says that a slave is one":                 testJMXOnASlave,
@@ -127,6 +128,31 @@ func TestTheJMXPort(t *testing.T) {
 }
 
 var anyJMXPort = server.JMXOptions{Address: "127.0.0.1:0"}
+
+func testJMXPermissions(t *testing.T, o operator) {
+	xml := configuration("a", inMemory, `<destinations><queue physicalName="Q"/>
+		<queue physicalName="OTHER"/></destinations><plugins><simpleAuthenticationPlugin><users>
+		<authenticationUser username="ray" password="r4y" groups="red"/></users>
+		</simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap><authorizationEntries>
+		<authorizationEntry queue="Q" read="red" write="red" admin="red"/>
+		</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>`)
+	users := certs.File(t, "users", []byte("ray: r4y, red, hopwire-operator"))
+	for _, users := range []string{users, ""} { // without users, the port takes those of the broker
+		s := startServing(t, xml, server.Options{JMX: anyJMXPort, HTTP: server.HTTPOptions{Users: users}})
+		o.expect(done, "connect", s.jmx, "ray", "r4y")
+		o.expect("^ID:", "invoke", queueBean+"Q", "sendTextMessage", "x")
+		o.expect("^1 elements$", "invoke", queueBean+"Q", "browse")
+		o.expect(done, "invoke", queueBean+"Q", "purge")
+		o.expect("SecurityException: .* permission read", "invoke", queueBean+"OTHER", "browse")
+		o.expect("SecurityException: .* read and admin", "invoke", queueBean+"OTHER", "purge")
+		o.expect("SecurityException: .* admin role", "stop", brokerBean)
+		if users == "" {
+			o.expect(done, "connect", s.jmx)
+			o.expect("^0$", "get", queueBean+"Q", "QueueSize")
+			o.expect("SecurityException: .* demands logins", "invoke", queueBean+"Q", "browse")
+		}
+	}
+}
 
 func testJMXRoles(t *testing.T, o operator) {
 	users := certs.File(t, "users", []byte("ann: s3cret, admin\nvic: v1ewer, viewer"))

@@ -19,6 +19,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/base/rungroup"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // The secrets of the team blue. Only a query for a trace has a whole one.
@@ -38,6 +39,7 @@ type planted struct{ messageID, deadLetterID, job, temp string }
 func plant(n *node, clientID string) (p planted, traffic func()) {
 	t, ctx := n.t, n.t.Context()
 	a := n.connect(clientID)
+	a.consume("blue."+clientID, secret)
 	// The selector compares a number with a string, and the explanation of that quotes the string.
 	must.Get(a.session.Consumer(ctx, client.Queue("blue.orders"),
 		client.WithSelector("amount > 5")))(t)
@@ -91,7 +93,8 @@ func (p planted) arguments() (all []map[string]any) {
 			{"selector": "note LIKE 'PLANT%'", "action": "delete", "local": true},
 			{"grep": "PLANT", "action": "move"},
 			{"id": id, "message": id, "messageId": id, "action": "retry"},
-			{"correlationId": secret, "consumed": true, "dryRun": true}} {
+			{"correlationId": secret, "consumed": true, "dryRun": true},
+			{"anywhere": true, "origin": "queue://blue.a"}} {
 			all = append(all, maps.Clone(plain))
 			maps.Copy(all[len(all)-1], more)
 		}
@@ -309,8 +312,9 @@ func state(n *node, p planted) (text string) {
 }
 
 func TestNoRouteAndNoOperationShowsOrChangesTheMessagesOfAnotherTeam(t *testing.T) {
+	need.Slow(t)
 	plugins := logins + authorization(teams) + `<loggingBrokerPlugin logProducerEvents="true"/>`
-	b := start(t, configuration("b", plugins, ""), httpUsers)
+	b := start(t, keeping(t, configuration("b", plugins, "")), httpUsers)
 	a := startBeside(t, b, plugins)
 	ofB, trafficOfB := plant(b, "b")
 	p, traffic := plant(a, "a")

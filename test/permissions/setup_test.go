@@ -61,6 +61,14 @@ func configuration(name, plugins, more string) string {
 		</broker>`
 }
 
+// keeping gives a configuration a store, and makes its queues keep their consumed messages.
+func keeping(t *testing.T, xml string) string {
+	xml = strings.Replace(xml, `persistent="false"`, `dataDirectory="`+t.TempDir()+`"`, 1)
+	return strings.Replace(xml, "<plugins>", `<destinationPolicy><policyMap><policyEntries>
+		<policyEntry queue=">" keepConsumed="3600000"/></policyEntries></policyMap></destinationPolicy>
+		<plugins>`, 1)
+}
+
 // node is a broker with an HTTP port.
 type node struct {
 	t            *testing.T
@@ -93,8 +101,9 @@ func startSecured(t *testing.T) *node {
 
 // startBeside starts the broker a with a bridge to a peer, to which it may pass logins.
 func startBeside(t *testing.T, peer *node, plugins string) *node {
-	n := start(t, configuration("a", plugins, `<networkConnectors><networkConnector duplex="true"
-		userName="app" password="app" uri="static:(`+peer.address+`)"/></networkConnectors>`), httpUsers)
+	bridge := `<networkConnectors><networkConnector duplex="true" userName="app" password="app"
+		uri="static:(` + peer.address + `)"/></networkConnectors>`
+	n := start(t, keeping(t, configuration("a", plugins, bridge)), httpUsers)
 	must.OK(t, os.WriteFile(n.peers, []byte(peer.url), 0o600))
 	n.await("root", "/api/v1/all/brokers", `"complete":true.*"a".*"b"`)
 	return n
@@ -212,4 +221,16 @@ func (a *application) fail(destination, text string, o ...client.ConsumerOption)
 	a.await("root", "/api/v1/messages?queue=ActiveMQ.DLQ&id="+m.ID, text)
 	must.OK(a.t, session.Close(ctx))
 	return m
+}
+
+// consume sends a message with a text, and acknowledges it.
+func (a *application) consume(queue, text string) {
+	a.t.Helper()
+	ctx := a.t.Context()
+	session := must.Get(a.conn.Session(ctx, client.AutoAck))(a.t)
+	consumer := must.Get(session.Consumer(ctx, client.Queue(queue)))(a.t)
+	a.send(queue, message(text))
+	must.Get(consumer.Receive(ctx))(a.t)
+	must.OK(a.t, session.Close(ctx))
+	a.await("root", "/api/v1/messages?consumed=true&queue="+queue, text)
 }

@@ -144,6 +144,24 @@ func TestATeamNeedsNoPermissionOnItsOwnDeadLetterQueue(t *testing.T) {
 	n.expect("ray", api+"/messages?queue=DLQ.blue.orders", "", denied, "read")
 }
 
+func TestConsumedMessagesHaveThePermissionsOfTheirQueue(t *testing.T) {
+	n := start(t, keeping(t, configuration("a", logins+authorization(teams), "")), httpUsers)
+	a := n.connect("a")
+	a.consume("red.orders", "red1")
+	a.consume("blue.orders", "blue1")
+	n.wantTexts("rita", "red.orders&consumed=true", "red1")
+	n.expect("ray", api+"/messages?consumed=true&queue=blue.orders", "", denied, "read")
+	replay := func(user, queue, to string, status int, pattern string) {
+		t.Helper()
+		n.expect(user, api+"/messages/apply",
+			`{"action":"copy","consumed":true,"queue":"`+queue+`","to":"`+to+`"}`, status, pattern)
+	}
+	replay("rita", "red.orders", "red.orders", denied, "read and admin")
+	replay("ray", "blue.orders", "red.orders", denied, "read and admin")
+	replay("ray", "red.orders", "blue.orders", denied, "write")
+	replay("ray", "red.orders", "red.orders", ok, `"done":1`)
+}
+
 func TestAMoveIntoAVirtualTopicNeedsWhatASendNeeds(t *testing.T) {
 	n := startSecured(t)
 	n.change("root", "/destinations/create", "Consumer.blue.VirtualTopic.red", ok, "")
@@ -225,7 +243,12 @@ func TestAPortWithoutUsersTakesTheLoginsThatItsBrokerDemands(t *testing.T) {
 		n.expect(user, api+"/messages?queue=blue.orders", "", denied, "demands logins")
 		n.change(user, "/destinations/purge", "blue.orders", denied, "demands logins")
 	}
-	n.expect("", api+"/session", "", ok, `"canLogIn":true`)
+	for range 100 { // the throttle would take a second for each
+		n.expect("admin", api+"/session", "", ok, `"canLogIn":true`)
+	}
+	if events := n.expect("", api+"/events", "", ok, ""); strings.Count(events, "login failed") > 10 {
+		t.Errorf("one wrong password was checked again and again: %s", events)
+	}
 	n.expect("", api+"/session?login=true", "", http.StatusUnauthorized, "")
 	n.post("", "red.orders", denied, "demands logins")
 	const withLogin = `{"destination":"red.orders","text":"x","user":"ray","password":`

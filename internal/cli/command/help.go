@@ -147,7 +147,7 @@ var flagHelp = map[string]string{
 		" https://HOST:PORT; off serves none. Each further file gets the next port. Default: as the" +
 		" file or its jetty.xml says.",
 	"httpUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
-		" may change the broker, and all others may read. Required beyond loopback.",
+		" may change the broker; others are groups of the authorizationPlugin. Required beyond loopback.",
 	"httpRealm": "A realm of login.config that checks the logins of the HTTP port, such as tokens." +
 		" Its group admins may change the broker, and viewers may read.",
 	"httpPeers": "A file with the HTTP addresses of the other brokers, to which --all-brokers and" +

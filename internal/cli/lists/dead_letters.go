@@ -147,8 +147,11 @@ func deadLetterQueues(ctx context.Context, a *target.Broker, pattern message.Des
 }
 
 // isWanted reports whether a queue matches a pattern, or if that is zero, whether it has dead
-// letters.
+// letters. It leaves out the queues that the operator may not read.
 func isWanted(d *operate.Destination, pattern message.Destination) bool {
+	if d.May != nil && !d.May.Read {
+		return false
+	}
 	name := operate.ParseListed(d.Name)
 	if pattern.IsZero() {
 		return d.GetsDeadLetters || inspect.IsDeadLetterQueue(name)

@@ -220,7 +220,7 @@ func consoleIsClosed(f *File) (out []Finding) {
 	}
 	if !w.HasLogin() {
 		out = append(out, Finding{Pos: w.Pos, Text: "the console has no login",
-			Consequence: "every user of this machine can read and delete messages",
+			Consequence: "every user of this machine can open it",
 			Fix:         "name its users in the file; see docs/operating/http.md#users-and-roles"})
 	}
 	for _, p := range w.ServedPorts() {

@@ -57,7 +57,8 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []WebWarning, err error)
 			warn(advice.Of(fmt.Errorf("%s: %w", w.Users, problem)))
 		}
 		data, _ := config.ReadRegularFile(w.Users) // it has just been read
-		for _, slip := range jetty.Slips(data, slices.Concat(w.Admins, w.Readers)) {
+		roles := slices.Concat(w.Admins, w.Readers, []string{"hopwire-operator", "hopwire-monitor"})
+		for _, slip := range jetty.Slips(data, roles) {
 			slip.Text = w.Users + ": " + slip.Text
 			caution(slip)
 		}
