@@ -109,14 +109,22 @@ func (m *Monitor) isSilent() bool {
 	return m.w.Now()-at >= quietTime
 }
 
-// fallsSilentAfterBacklog allows one quietTime for each advisory that still waits for a bridge, and
-// reports whether the brokers fall silent by then. A client that has polled leaves many advisories,
-// which take long to cross a slow link with a small prefetch.
+// maxBacklogTime limits the wait of fallsSilentAfterBacklog.
+const maxBacklogTime = 30 * time.Minute
+
+// fallsSilentAfterBacklog waits while the advisories that wait for bridges become fewer, and reports
+// whether the brokers fall silent then. A client that has polled leaves many advisories, which take
+// long to cross a slow link with a small prefetch.
 func (m *Monitor) fallsSilentAfterBacklog() bool {
-	for range m.pendingAdvisories() {
+	deadline := m.w.Now() + maxBacklogTime
+	for left := m.pendingAdvisories(); left > 0 && m.w.Now() < deadline; {
 		m.w.Run(quietTime)
-		if m.isSilent() {
-			return true
+		before := left
+		if left = m.pendingAdvisories(); left >= before {
+			break
+		}
+		if left == 0 {
+			m.w.Run(2 * quietTime) // the last ones cross their link, and then the silence begins
 		}
 	}
 	return m.isSilent()
