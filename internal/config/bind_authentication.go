@@ -48,6 +48,12 @@ func (j *JAAS) Getenv(name string) string {
 // Authenticates reports whether clients must log in.
 func (b *Broker) Authenticates() bool { return b.Auth != nil || b.JAAS != nil }
 
+// DemandsLogins reports whether a client needs a login to read some of the broker's messages.
+func (b *Broker) DemandsLogins() bool {
+	isOpen := b.Auth != nil && b.Auth.Anonymous && b.Authorization == nil
+	return b.Authenticates() && !isOpen
+}
+
 func isAuthentication(plugin *bean) bool {
 	return strings.HasSuffix(plugin.el.Name, "AuthenticationPlugin")
 }

@@ -72,7 +72,7 @@ func (b *Broker) Users(ctx context.Context) (*operate.Users, error) {
 	if b.http != nil {
 		login := b.http.options.Login
 		first := len(all.Items)
-		for _, roster := range httpRosters(login, demandsLogins(b.config)) {
+		for _, roster := range httpRosters(login, b.config.DemandsLogins()) {
 			addRoster(all, operate.ForHTTP, roster)
 		}
 		for i := first; i < len(all.Items); i++ {

@@ -122,7 +122,7 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 			" only; add --http-users FILE to serve other machines", plan.Pos, loopback))
 	}
 	// Any user of the machine can pose as the proxy that Hosts names.
-	isOpen := !demandsLogins(s.config.Broker()) || len(o.Hosts) > 0
+	isOpen := !s.config.Broker().DemandsLogins() || len(o.Hosts) > 0
 	if !plan.HasLogin() && s.config.Broker().Authenticates() && isOpen {
 		warnings = append(warnings, "clients must log in, but the HTTP port has no login, so any user of"+
 			" this machine can read and delete messages; add --http-users FILE")

@@ -218,7 +218,7 @@ func (s *Setup) checkJMX() (warnings []string, err error) {
 	for _, a := range more {
 		warnings = append(warnings, a.String())
 	}
-	isOpen := !plan.hasLogin() && !plan.port.TLS.NeedClientAuth && !demandsLogins(s.config.Broker())
+	isOpen := !plan.hasLogin() && !plan.port.TLS.NeedClientAuth && !s.config.Broker().DemandsLogins()
 	if isOpen && s.config.Broker().Authenticates() {
 		warnings = append(warnings, "clients must log in, but the JMX port has no login, so any user of"+
 			" this machine can read and delete messages; add --jmx-password-file FILE")

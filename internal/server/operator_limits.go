@@ -9,7 +9,6 @@ import (
 	"hopwire/client"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/export"
@@ -58,19 +57,13 @@ func (m controlSubject) loginOfSend(ctx context.Context, user, password string,
 		func() { m.loop.Post(onLoop) }, err
 }
 
-// demandsLogins reports whether a client needs a login to read some of a broker's messages.
-func demandsLogins(c *config.Broker) bool {
-	isOpen := c.Auth != nil && c.Auth.Anonymous && c.Authorization == nil
-	return c.Authenticates() && !isOpen
-}
-
 // protection describes the broker for a management port. ctx ends the logins that wait for a
 // directory.
 func (s *Setup) protection(ctx context.Context) web.Protection {
 	c := s.config.Broker()
 	p := web.Protection{Mapped: c.Authorization != nil}
 	switch {
-	case !demandsLogins(c):
+	case !c.DemandsLogins():
 	case c.JAAS != nil:
 		open := func() *jaas.Authenticator { return settings.JAAS(ctx, c.JAAS) }
 		p.Users = lazyRealm(sync.OnceValue(open))

@@ -157,7 +157,7 @@ func (b *Broker) serveSlave(member string, c net.Conn) {
 			web.Refuse(w, r, message.Errorf(message.Denied, "the master's HTTP port needs a login, and"+
 				" this member's has none; give all members the same HTTP options"))
 		case from == control.FromLocal && r.Header.Get(allbrokers.LimitsHeader) == "" &&
-			demandsLogins(b.config) && len(b.options.HTTP.Hosts) == 0:
+			b.config.DemandsLogins() && len(b.options.HTTP.Hosts) == 0:
 			// The slave has not asked for one of the broker's logins.
 			handlers.http.ServeHTTP(w,
 				r.WithContext(manage.WithLimits(r.Context(), &manage.OperatorLimits{Blind: true})))

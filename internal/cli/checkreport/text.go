@@ -119,6 +119,8 @@ func printHTTP(w io.Writer, f *configcheck.File) {
 		login = "to the users of realm " + web.JAAS.PasswordRealm
 	case web.Users != "":
 		login = "to the users of " + web.Users
+	case f.Config.Broker().DemandsLogins():
+		login = "to the broker's own users"
 	}
 	if f.Config.Web.Clients.AreLocal() {
 		login += ", on this machine only"

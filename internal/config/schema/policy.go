@@ -288,7 +288,7 @@ var policyAttributes = []Attribute{
 	attr("sendReusedIdToDLQ", Bool, "", Supported, "what becomes of a message with a known id and a "+
 		"different body. With true, it is a dead letter, and its sender waits for space. With false, "+
 		"it is dropped like a repeat. If unset, it is a dead letter while the dead letter queue has "+
-		"spare space; a destination's first three are kept even after that, if they fit").own(),
+		"spare space, and after that its send fails").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
 	attr("keepConsumed", Millis, "0", Supported, "how long a queue keeps the persistent messages "+

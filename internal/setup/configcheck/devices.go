@@ -65,7 +65,9 @@ func (r *Report) noteSharedIDs() {
 		r.Notes = append(r.Notes, "Unlike in ActiveMQ, an MQTT client id is one device on all linked"+
 			" brokers.\nIf devices at different sites share an id, a user and a filter, they take"+
 			" messages from each other.\n"+
-			`Set followDevices="false" on the network connectors between such sites.`)
+			`Set followDevices="false" on the network connectors between such sites.`+
+			"\nAt its first move, a device takes only the filters that it subscribes to again. If ids"+
+			" are unique,\n"+`followDevices="true" moves whole sessions.`)
 	}
 	keepsApart := func(n *topology.Node) bool {
 		return slices.ContainsFunc(n.Networks, func(c *config.Network) bool {

@@ -78,9 +78,7 @@ func (r *Report) connectors(selects func(*config.Broker, *config.Transport) bool
 	schemes ...string) (names []string) {
 	for _, n := range r.network.Nodes {
 		for _, t := range Opened(n.Broker) {
-			scheme, _, _ := strings.Cut(t.URI.Scheme, "+")
-			serves := slices.Contains(schemes, scheme) && !t.URI.OnlyOpenWire()
-			if serves && selects(n.Broker, t) && !slices.Contains(names, t.Name) {
+			if hasScheme(t, schemes) && selects(n.Broker, t) && !slices.Contains(names, t.Name) {
 				names = append(names, t.Name)
 			}
 		}

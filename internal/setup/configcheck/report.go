@@ -64,8 +64,9 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 		r.checkDevices(nil)
 	}
 	r.checkClients()
-	r.noteSessionExpiry()
 	r.noteForeignPages()
+	r.noteDefaults()
+	r.noteSessionExpiry()
 	r.noteMixedNetwork()
 	r.noteSharedIDs()
 	r.noteMapping()

@@ -129,8 +129,8 @@ func anyConnector(applies func(*config.Network) bool) func(*Report, *topology.No
 
 func anyWindow(applies func(*policy.Entry) bool) func(*Report, *topology.Node) bool {
 	return func(_ *Report, n *topology.Node) bool {
-		return slices.ContainsFunc(append([]*policy.Entry{n.Policy.Default}, n.Policy.Entries...),
-			func(e *policy.Entry) bool { return e != nil && e.DuplicateWindow > 0 && applies(e) })
+		return anyPolicy(n.Broker,
+			func(e *policy.Entry) bool { return e.DuplicateWindow > 0 && applies(e) })
 	}
 }
 
