@@ -49,7 +49,7 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 			` uri="nio://localhost:1"/></transportConnectors>`, "", `both listen on port 1.*\nrefused\n\z`,
 			2},
 		{strings.Replace(loopbackListener, "tcp:", "ws:", 1), "",
-			`session expiry interval.*page of another host is refused.* 0 risks\nserved\n\z`, 0},
+			`page of another host is refused.*session expiry interval.* 0 risks\nserved\n\z`, 0},
 		{`<transportConnectors><transportConnector name="in"` +
 			` uri="ws://127.0.0.1:1?websocket.allowedOrigins=*"/></transportConnectors>`, "",
 			`risk: connector in accepts every web site.*\nserved\n\z`, 0},
@@ -100,7 +100,8 @@ func TestANewReportFailsOnlyTheStrictChecklist(t *testing.T) {
 
 func TestCheckShowsHarmlessSettingsOnlyWithAll(t *testing.T) {
 	t.Parallel()
-	file := simFile(t, "m.xml", `<broker persistent="false">`+loopbackListener+`<shutdownHooks>
+	file := simFile(t, "m.xml", `<broker persistent="false" schedulerSupport="false">`+
+		loopbackListener+`<shutdownHooks>
 		<bean xmlns="http://www.springframework.org/schema/beans"
 		class="org.apache.activemq.hooks.SpringContextHook"/></shutdownHooks></broker>`)
 	expect(t, exitDone, `\A[^\n]*broker localhost[^\n]*\n[^\n]*1 harmless setting \(shown with`+
@@ -231,7 +232,7 @@ func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 	if f := r.Findings[0]; f.Level != "differs" || f.Rule != "no-replay" || f.File != files[0] {
 		t.Errorf("the first finding is %+v", f)
 	}
-	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "mixed network") {
+	if len(r.Notes) != 5 || !strings.Contains(r.Notes[4], "mixed network") {
 		t.Errorf("the notes are %q", r.Notes)
 	}
 	at := 0
