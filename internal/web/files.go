@@ -96,11 +96,11 @@ func (s *Server) serveFiles(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case logins == nil:
 		refused = forbidden("the file server needs a login; start the broker with --http-users FILE")
-	case refused == nil && manage.LimitsOf(ctx).Hides(): // a file's destination is not known
-		refused = forbidden("user %.100q may not read all messages, so it needs the role %s",
-			admitted.User, fileRole)
 	case refused == nil && admitted.ReadOnly && r.Method != http.MethodGet:
 		refused = forbidden("user %.100q may only read files", admitted.User)
+	case refused == nil && manage.LimitsOf(ctx).Hides():
+		refused = forbidden("user %.100q needs the role %s, because a file can be the body of a message"+
+			" of any destination", admitted.User, fileRole)
 	}
 	if refused != nil {
 		if r.Method == http.MethodPut { // Java's client does not show the answer

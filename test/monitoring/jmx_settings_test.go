@@ -213,13 +213,15 @@ func TestAPurgeFailsOnlyIfItCanRemoveNoneOfTheMessages(t *testing.T) {
 // The subscription has no owner, so it keeps its messages whoever may read them.
 func TestASubscriptionThatAnOperatorHasCreatedKeepsMessagesAfterARestart(t *testing.T) {
 	t.Parallel()
-	text, data := configuration("a", "", logins), t.TempDir()
+	asAdmin := strings.Replace(logins, `groups="apps"`, `groups="apps,admins"`, 1)
+	text, data := configuration("a", "", asAdmin), t.TempDir()
 	open := func() (*server.Broker, *site) {
 		b := inproc.Run(t, load(t, text, data, server.Options{}, &wait.Output{}))
 		return b, &site{t: t, openWire: b.URL(), http: strings.TrimSuffix(b.HTTPURLs()[0], "/")}
 	}
 	first, s := open()
-	s.value(invoke(brokerBean, "createDurableSubscriber", "c", "s", "T", "n = 1"))
+	s.as(appUser, appPassword).
+		value(invoke(brokerBean, "createDurableSubscriber", "c", "s", "T", "n = 1"))
 	inproc.Stop(t, first)
 	_, s = open()
 	app := s.as(appUser, appPassword).connect("c")

@@ -140,7 +140,7 @@ func testJMXPermissions(t *testing.T, o operator) {
 	for _, users := range []string{users, ""} { // without users, the port takes those of the broker
 		s := startServing(t, xml, server.Options{JMX: anyJMXPort, HTTP: server.HTTPOptions{Users: users}})
 		o.expect(done, "connect", s.jmx, "ray", "r4y")
-		o.expect("^ID:", "invoke", queueBean+"Q", "sendTextMessage", "x")
+		o.expect(done, "invoke", queueBean+"Q", "sendTextMessage", "x")
 		o.expect("^1 elements$", "invoke", queueBean+"Q", "browse")
 		o.expect(done, "invoke", queueBean+"Q", "purge")
 		o.expect("SecurityException: .* permission read", "invoke", queueBean+"OTHER", "browse")

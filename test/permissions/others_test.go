@@ -7,9 +7,11 @@ import (
 	"slices"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
 	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/released"
 )
@@ -55,6 +57,31 @@ func TestAPeerOfTheLastReleaseShowsAnOperatorOnlyItsFigures(t *testing.T) {
 	for route, answer := range leaking(a, "ray", requests) {
 		t.Errorf("ray finds a secret with %s: %s", route, answer)
 	}
+}
+
+func TestTheLastReleaseDeliversADeadLetterAndKeepsItsOrigin(t *testing.T) {
+	need.Slow(t)
+	flags, url := httpFlags(t)
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Flags: flags,
+		Plugins: logins + authorization(teams)})
+	n := &node{t: t, url: url, address: b.URL()}
+	n.await("root", "/health/ready", "ok")
+	n.connect("a").fail("blue.orders", "blue1")
+	restart := func(become func()) {
+		b.Stop()
+		become()
+		b.Launch()
+		b.AwaitGreeting()
+		n.await("root", "/health/ready", "ok")
+	}
+	restart(func() { installRelease(t, b, flags) })
+	browser := must.Get(n.connect("b").session.Browser(t.Context(), client.Queue(dlq)))(t)
+	if text, _ := must.Get(browser.Next(t.Context()))(t).Text(); text != "blue1" {
+		t.Errorf("the last release delivers %q", text)
+	}
+	restart(func() { b.Become(broker.Hopwire, nil) })
+	n.wantTexts("ray", dlq, "")
+	n.wantTexts("bea", dlq, "blue1")
 }
 
 func TestASlavePassesThePermissionsOnToItsMaster(t *testing.T) {

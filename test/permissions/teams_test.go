@@ -77,7 +77,9 @@ func TestEachPermissionAllowsItsRowOfTheTable(t *testing.T) {
 		`^{"total":2,"items":\[{"name":"queue://inbox.x".*{"name":"queue://red.orders"`)
 	n.expect("ray", api+"/all/destinations?own=true", "", ok, `"total":2,`)
 	n.expect("ray", api+"/session", "", ok, `"readOnly":true.*"operator":true,"limited":true`)
-	n.expect("ray", "/api/control/stop", "-", denied, "admin role")
+	for _, command := range []string{"stop", "backup", "report?cpu=0s"} {
+		n.expect("ray", "/api/control/"+command, "-", denied, "admin role")
+	}
 }
 
 func TestAViewerChangesNothingEvenWithAllPermissions(t *testing.T) {
@@ -127,6 +129,23 @@ func TestTeamsShareADeadLetterQueue(t *testing.T) {
 	n.apply("root", "move", dlq, "red.given", ok, `"done":1`)
 	n.wantTexts("ray", "red.given", "blue1")
 	n.apply("ray", "retry", "red.given", "", ok, `"done":0,.*"notRetried":1`) // not into blue.orders
+}
+
+func TestADeadLetterKeepsItsOwnerAcrossABridge(t *testing.T) {
+	plugins := logins + authorization(teams)
+	central := start(t, configuration("b", plugins, ""), httpUsers)
+	n := start(t, configuration("a", plugins, `<networkConnectors><networkConnector userName="app"
+		password="app" uri="static:(`+central.address+`)"><staticallyIncludedDestinations>
+		<queue physicalName="ActiveMQ.DLQ"/></staticallyIncludedDestinations></networkConnector>
+		</networkConnectors>`), httpUsers)
+	n.change("root", "/destinations/create", dlq, ok, "")
+	n.change("root", "/destinations/pause", dlq, ok, "")
+	a := n.connect("a")
+	a.fail("blue.orders", "blue1")
+	a.fail("red.orders", "red1")
+	n.change("root", "/destinations/resume", dlq, ok, "")
+	central.await("root", api+"/messages?queue="+dlq, "blue1.*red1")
+	central.wantTexts("ray", dlq, "red1")
 }
 
 func TestATeamNeedsNoPermissionOnItsOwnDeadLetterQueue(t *testing.T) {

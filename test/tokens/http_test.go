@@ -74,6 +74,20 @@ func TestTheHTTPPortTakesATokenAsBearerOrPasswordUntilItExpires(t *testing.T) {
 	must.OK(t, stream.Request.Context().Err())
 }
 
+func TestTheGroupsOfATokenAreAnOperatorsPermissions(t *testing.T) {
+	t.Parallel()
+	p := idp.Start(t)
+	n := start(t, p, "a", "")
+	create := func(name string, groups ...string) response {
+		token := p.Token(idp.Claims{"groups": groups})
+		exec := "api/jolokia/exec/org.apache.activemq:type=Broker,brokerName=a/addTopic/" + name
+		return request(t, http.DefaultClient, get, n.console+exec, "Authorization", "Bearer "+token)
+	}
+	create("own.ann", "apps", "hopwire-operator").want(t, 200, `"status":200`)
+	create("own.bob", "apps", "hopwire-operator").want(t, 200, "needs the permission admin")
+	create("own.ann", "apps", "viewers").want(t, 200, "read-only")
+}
+
 func TestTheFileServerTakesItsRolesFromAToken(t *testing.T) {
 	t.Parallel()
 	p := idp.Start(t)
@@ -83,7 +97,7 @@ func TestTheFileServerTakesItsRolesFromAToken(t *testing.T) {
 		return request(t, http.DefaultClient, method, n.console+path, "Authorization", "Bearer "+token)
 	}
 	const file = "fileserver/blob"
-	as(of("viewers"), get, file).want(t, 404, "")
+	as(of("viewers"), get, file).want(t, 403, "needs the role fileserver") // the broker has a map
 	as(of("viewers"), http.MethodPut, file).want(t, 403, "may only read")
 	as(of("fileserver"), get, file).want(t, 404, "")
 	as(of("fileserver"), get, sessionPath).want(t, 403, "may use only")

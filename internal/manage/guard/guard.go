@@ -164,8 +164,8 @@ func (o *operator) refuse(perms []access.Permission, d message.Destination) erro
 	case d.IsTemp():
 		d = everything
 	}
-	return message.Errorf(message.Denied, "user %.100q needs %s on %.200s; add one of the user's roles"+
-		" to an authorizationEntry", o.User, needed, d)
+	return message.Errorf(message.Denied, "user %.100q is not authorized: this needs %s on %.200s;"+
+		" add one of the user's roles to an authorizationEntry", o.User, needed, d)
 }
 
 // require returns an error unless the operator has permissions on a destination.
