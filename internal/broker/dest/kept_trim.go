@@ -62,8 +62,8 @@ func (k *archives) review() {
 			a.of.dropArchive()
 		}
 	}
+	k.measure() // also for a stopping broker, whose clients still acknowledge
 	if k.reviewing {
-		k.measure()
 		k.trimNext()
 		k.r.rt.After(keptReviewPeriod, k.review)
 	}
