@@ -46,6 +46,7 @@ func (b *builder) broker(n *bean) *Broker {
 	out.Persistence = b.persistence(n, out.Name)
 	out.Usage = b.usage(n)
 	out.Policy = b.policyMap(n.one("destinationPolicy"))
+	b.warnKeptWithoutStore(n, out)
 	if out.Persistence.Memory {
 		b.warnNoStoreToLimit(n.one("destinationPolicy"))
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/domain/policy"
@@ -25,6 +26,16 @@ func (b *builder) keepConsumed(n *bean, e *policy.Entry) {
 		b.Risk(n.at(attribute), "keepConsumed is only %v", e.KeepConsumed).
 			So("a consumed message is gone before anybody can look for it").
 			Fix("write milliseconds, such as 86400000 for a day")
+	}
+}
+
+func (b *builder) warnKeptWithoutStore(n *bean, broker *Broker) {
+	keeps := func(e *policy.Entry) bool { return e != nil && e.KeepConsumed > 0 }
+	m := &broker.Policy
+	if broker.Persistence.Memory && (keeps(m.Default) || slices.ContainsFunc(m.Entries, keeps)) {
+		b.Risk(n.at("persistent"), "a policyEntry has keepConsumed, but the broker has no store").
+			So("no consumed message is kept").
+			Fix("give the broker a persistent store, or remove keepConsumed")
 	}
 }
 

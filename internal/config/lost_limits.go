@@ -89,6 +89,14 @@ func (b *builder) compareLimits(d message.Destination, entry, replaced *bean) {
 		}
 	}
 
+	const keep = "keepConsumed"
+	if replaced.millis(keep) > 0 && !entry.has(keep) && d.Kind == message.Queue {
+		b.Caution(entry.pos, "the policyEntry for %.200s lacks %s, which the wider entry in line %d"+
+			" sets", d, keep, replaced.pos.Line).
+			So("only one entry applies, so these queues keep no consumed messages").
+			Fix(`repeat it here, or write keepConsumed="0" if you mean that`)
+	}
+
 	const deadLetters = "deadLetterStrategy"
 	if replaced.one(deadLetters) != nil && entry.one(deadLetters) == nil && isStored {
 		b.Caution(entry.pos,
