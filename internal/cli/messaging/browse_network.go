@@ -121,6 +121,8 @@ func (m *managedBrowse) browseQueues(ctx context.Context, queues []*client.Desti
 			terminal.Fprintln(m.summaries, m.missing(q))
 		case message.KindOf(err) == message.NotFound:
 			return errors.New(m.missing(q))
+		case errors.Is(err, operate.ErrCannotKeep):
+			return fmt.Errorf("broker %s: %w", m.entry.Name, err)
 		case err != nil:
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"hopwire/internal/domain/message"
 )
@@ -112,6 +113,10 @@ func ProblemError(status int, document []byte) error {
 	kind, known := kinds[problem.Status]
 	if !known {
 		kind = message.Unavailable
+	}
+	if strings.Contains(problem.Detail, ": unexpected property") {
+		return message.Errorf(kind, "the broker's version of Hopwire lacks an option of this request;"+
+			" upgrade it (%.2000s)", problem.Detail)
 	}
 	return message.Errorf(kind, "%.2000s", problem.Detail)
 }
