@@ -27,6 +27,7 @@ table.duplicates = DuplicateWindow
 table.floor      = Floor
 table.ids        = ManyIDs -backlog $(or $(BACKLOG),10000000)
 table.jmx        = JMX
+table.kept       = ManyKept -backlog $(or $(BACKLOG),10000000)
 table.relay      = Relay
 table.scaling    = Scaling -rows '$(ROWS)'
 table.spans      = Spans

@@ -25,6 +25,7 @@ type pattern struct{ key, title string }
 var patterns = []pattern{
 	{"send", "one sender waits for each confirmation"},
 	{"senders", "40 such senders"},
+	{"kept", "40 such senders, with keepConsumed in Hopwire"},
 	{"connect", "a connection for each send"},
 	{"listener", "6 transacted listeners: receive, send, commit"},
 	{"uncached", "the same with a new consumer for each message"},

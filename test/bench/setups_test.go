@@ -83,7 +83,16 @@ func (l *lab) patternOptions(k broker.Kind) broker.Options {
 	o.Attributes += ` schedulerSupport="true"`
 	// By default, ActiveMQ's selectors see only the first 200 messages of a queue.
 	o.Policy += `<policyEntry queue="deep.&gt;" maxPageSize="30000" maxBrowsePageSize="30000"/>`
+	o.Policy += keepingPolicy(k)
 	return o
+}
+
+// keepingPolicy returns the entry for the pattern kept. The other brokers play it without one.
+func keepingPolicy(k broker.Kind) string {
+	if k != broker.Hopwire {
+		return ""
+	}
+	return `<policyEntry queue="kept.&gt;" keepConsumed="86400000"/>`
 }
 
 func (l *lab) startPlain(k broker.Kind, bridged bool) site {
@@ -158,7 +167,7 @@ func (l *lab) startGenerated(k broker.Kind, setup string) site {
 	for _, host := range hosts {
 		file := filepath.Join(host, "conf", "activemq.xml")
 		xml := strings.Replace(string(read(file)), "</policyEntries>",
-			prioritizedPolicy+"</policyEntries>", 1)
+			prioritizedPolicy+keepingPolicy(k)+"</policyEntries>", 1)
 		if l.tested { // a busy machine must not cause an election
 			xml = strings.Replace(xml, "<replicatedStore ", `<replicatedStore electionTimeout="10000" `, 1)
 		}

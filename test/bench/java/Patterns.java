@@ -110,9 +110,10 @@ public class Patterns {
 
     void prepare(String pattern) throws Exception {
         switch (pattern) {
-            case "send" -> senders(1, KIB, 1000);
-            case "senders" -> senders(40, KIB, 1000);
-            case "large" -> senders(1, 2 * KIB * KIB, 10);
+            case "send" -> senders(queue("work"), 1, KIB, 1000);
+            case "senders" -> senders(queue("work"), 40, KIB, 1000);
+            case "kept" -> senders(queue("kept"), 40, KIB, 1000);
+            case "large" -> senders(queue("work"), 1, 2 * KIB * KIB, 10);
             case "connect" -> connectionPerSend();
             case "listener" -> ring(3, this::transactedRelay);
             case "uncached" -> ring(3, this::uncachedRelay);
@@ -190,8 +191,7 @@ public class Patterns {
     // The patterns.
 
     /** Senders that wait for each confirmation, and one listener. */
-    void senders(int count, int size, int mayBeAhead) throws Exception {
-        Queue work = queue("work");
+    void senders(Queue work, int count, int size, int mayBeAhead) throws Exception {
         allowAhead(mayBeAhead);
         listen(session(far, false).createConsumer(work));
         for (int i = 0; i < count; i++) {
