@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// OperatorLimits describes an operator who is not an administrator. Package guard enforces them. The JSON
-// goes to the brokers that answer a request in place of the one that has checked the login.
+// OperatorLimits describes an operator who is not an administrator. Package guard enforces them.
+// The JSON goes to the brokers that answer a request for the one that has checked the login.
 type OperatorLimits struct {
 	// User, Groups and Names are those of the login's message.Principal.
 	User   string   `json:"user,omitempty"`

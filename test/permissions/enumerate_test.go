@@ -336,7 +336,7 @@ func TestNoRouteAndNoOperationShowsOrChangesTheMessagesOfAnotherTeam(t *testing.
 	defer senders.Wait()
 	defer senders.Stop()
 	found := leaking(a, "root", queries)
-	for _, route := range strings.Fields(`/messages /messages/search /messages/export /messages/watch
+	for route := range strings.FieldsSeq(`/messages /messages/search /messages/export /messages/watch
 		/messages/durable /messages/retained /messages/scheduled /jobs /events /stream /history /explain
 		/locate /attention /trace /all/messages /all/messages/search /all/messages/export /all/jobs
 		/at/b/messages /at/b/explain /at/b/events control/dead-letters control/jobs control/trace

@@ -211,7 +211,8 @@ func TestATeamReadsAndDeletesItsOwnScheduledMessages(t *testing.T) {
 	n := startSecured(t)
 	n.connect("a").send("red.orders", message("later", "AMQ_SCHEDULED_DELAY", "86400000"))
 	jobs := n.await("ray", api+"/jobs", `"delay":"86400000"`)
-	id := strings.Split(strings.SplitAfter(jobs, `"id":"`)[1], `"`)[0]
+	_, rest, _ := strings.Cut(jobs, `"id":"`)
+	id, _, _ := strings.Cut(rest, `"`)
 	n.expect("ray", api+"/messages/scheduled?id="+id, "", ok, "later")
 	n.expect("bea", api+"/jobs/delete", `{"id":"`+id+`"}`, denied, "")
 	n.expect("ray", api+"/all/jobs/delete", `{"id":"`+id+`"}`, ok, `"complete":true`)
@@ -291,7 +292,8 @@ func TestAProxyThatChecksLoginsStillAdministersAPortWithoutUsers(t *testing.T) {
 	n := nodeOf(t, inproc.Start(t, configuration("a", logins, ""), o), o)
 	r := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, n.url+api+"/users", nil))(t)
 	r.Host = "mq.example"
-	response := must.Get(http.DefaultTransport.RoundTrip(r))(t)
+	response, err := http.DefaultTransport.RoundTrip(r)
+	must.OK(t, err)
 	defer response.Body.Close()
 	if response.StatusCode != ok {
 		t.Errorf("the proxy gets %s", response.Status)

@@ -12,9 +12,9 @@ import (
 	"hopwire/internal/manage"
 )
 
-// LimitsHeader has the manage.OperatorLimits of the operator for whom a broker or a slave makes a request,
-// as JSON that is escaped as in a query. A broker that obeys them has the header in its response.
-// Release 0.9.0 does not: it shows all messages to every user.
+// LimitsHeader has the manage.OperatorLimits of the operator for whom a broker or a slave makes a
+// request, as JSON that is escaped as in a query. A broker that obeys them has the header in its
+// response. Release 0.9.0 does not: it shows all messages to every user.
 const LimitsHeader = "Hopwire-Limits"
 
 // SendLimits adds the limits of a context's operator to a request.

@@ -1,7 +1,8 @@
 // Package guard makes the management model obey a broker's authorization map. Every view gets its
 // operate.Operations from New, so none of them checks a permission on a destination itself.
 //
-// A request without manage.OperatorLimits is an administrator's, and passes unchanged. For any other:
+// A request without manage.OperatorLimits is an administrator's, and passes unchanged. For any
+// other:
 //
 //   - Names and figures pass, because monitoring needs them.
 //   - A message is shown only with the permission read on the destination that it belongs to. For a

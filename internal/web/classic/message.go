@@ -55,10 +55,10 @@ func (h *handler) serveMessage(w http.ResponseWriter, r *http.Request, ops opera
 	if err != nil {
 		return err
 	}
-	switch r = r.WithContext(ctx); {
-	case r.Method == http.MethodPost:
+	switch r = r.WithContext(ctx); r.Method {
+	case http.MethodPost:
 		return send(w, r, ops, d, text)
-	case r.Method == http.MethodGet, r.Method == http.MethodDelete:
+	case http.MethodGet, http.MethodDelete:
 		return h.receive(w, r, ops, d)
 	}
 	w.Header().Set("Allow", "GET, POST, DELETE")
