@@ -316,7 +316,7 @@ func TestARepairRecoversDamagedLogsAndManifests(t *testing.T) {
 		return func(b []byte) []byte { b[disk.ChunkBytes(b)*at/1000] ^= by; return b }
 	}
 	zero := func(b []byte) []byte {
-		clear(b[len(b)*3/10 : len(b)*3/10+4096])
+		clear(b[disk.ChunkBytes(b)*3/10:][:4096])
 		return b
 	}
 	none := func(b []byte) []byte { return b[:0] }

@@ -82,7 +82,7 @@ func TestOpenRefusesFilesThatDifferFromTheLedger(t *testing.T) {
 		{"marker.manifest.*", "is missing", nil},
 		{"*.log", "is missing", nil},
 		{"*.log", "has 0 bytes, but should have at least ", cut(0)},
-		{"*.log", "has ", cut(3)},
+		{"*.log", "has ", func(b []byte) []byte { return b[:disk.ChunkBytes(b)*3/10] }},
 		{"*.log", "is damaged at byte 0", zero},
 		{"*.log", "is damaged at byte 0", early},
 		{"*.log", "is damaged at byte ", at(600)},

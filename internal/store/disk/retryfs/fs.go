@@ -22,6 +22,8 @@ type policy interface {
 	pause() bool
 	// hasSpare reports whether there is space for writes that could also be made later.
 	hasSpare() bool
+	// hasPlenty reports whether there is space for writes that only save time.
+	hasPlenty() bool
 	// broken is called with an error after which the disk cannot be trusted. It never returns.
 	broken(error)
 }
@@ -120,7 +122,7 @@ func (fs FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	case strings.HasSuffix(name, ".sst") || integrity.IsBlob(name):
 		return buffered(f), nil
 	case strings.HasSuffix(name, ".log"):
-		f = &logFile{File: f}
+		f = newLog(f.(*retryFile))
 	}
 	return fs.Ledger.Opened(fs, name, f)
 }
@@ -158,7 +160,7 @@ func (fs FS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File,
 	if err != nil {
 		return nil, err
 	}
-	return fs.Ledger.Opened(fs, name, &logFile{File: f})
+	return fs.Ledger.Opened(fs, name, newLog(f.(*retryFile)))
 }
 
 // OpenDir implements vfs.FS. Pebble opens a directory only to sync it.
@@ -321,10 +323,11 @@ func (f *retryFile) fatalOn(err error) error {
 // failFast is the policy for repair: it never waits and never retries.
 type failFast struct{ fail func(error) }
 
-func (failFast) begin()         {}
-func (failFast) end()           {}
-func (failFast) pause() bool    { return false }
-func (failFast) hasSpare() bool { return true }
+func (failFast) begin()          {}
+func (failFast) end()            {}
+func (failFast) pause() bool     { return false }
+func (failFast) hasSpare() bool  { return true }
+func (failFast) hasPlenty() bool { return false }
 
 // broken implements policy.
 func (h failFast) broken(err error) {

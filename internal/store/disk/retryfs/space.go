@@ -155,6 +155,9 @@ func (s *SpaceMonitor) Refuses(size int64) bool {
 // hasSpare implements policy.
 func (s *SpaceMonitor) hasSpare() bool { return !Full(s.MeasureFree(), s.reserve/4) }
 
+// hasPlenty implements policy.
+func (s *SpaceMonitor) hasPlenty() bool { return !Full(s.Free(), 2*s.Needs()) }
+
 // Watch refreshes the figures until Halt is called. It calls flush when the write-ahead logs are
 // the reason that the store is full.
 func (s *SpaceMonitor) Watch(used, logs func() int64, flush func()) {
