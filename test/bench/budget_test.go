@@ -56,7 +56,8 @@ var waitingBudget = []struct {
 	{"reads of the socket", `read\(\d+<socket`, 2.2}, // the second finds it empty
 	{"writes to the log", `write\(\d+<[^>]*\.log>`, 1.2},
 	{"syncs", `f(data)?sync\(`, 1.2},
-	{"writes to the ledger", `pwrite64\(`, 1.2}, // by it, a start notices a log that was cut short
+	{"writes to the ledger", `pwrite64\(\d+<[^>]*known>`, 1.2}, // by it, a start notices a cut log
+	{"writes of zeros", `pwrite64\(\d+<[^>]*\.log>`, 0.5},      // each page of a new log, once
 	{"writes to the socket", `write\(\d+<socket`, 1.2},
 }
 

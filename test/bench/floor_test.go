@@ -48,6 +48,7 @@ var floorCases = []struct {
 	load  load.Options
 	fill  int // the number of messages of a case without a consumer, else 0
 }{
+	{"1 KiB, no consumer", synced, 2000}, // it comes first, so that the store is new
 	{"1 KiB", synced, 0},
 	{"1 KiB, 10 senders and 10 consumers", syncedCrowd, 0},
 	{"64 KiB", syncedOf(64 << 10), 0},

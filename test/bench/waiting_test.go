@@ -79,6 +79,21 @@ func (w *waiter) commit() {
 	w.call(&begin, m, &commit)
 }
 
+// commitBranch sends a message in an XA branch, which it commits in two phases.
+func (w *waiter) commitBranch() {
+	m := w.message()
+	m.TransactionID = &openwire.XATransactionId{FormatID: 1,
+		GlobalTransactionID: fmt.Append(nil, w.sent), BranchQualifier: []byte{1}}
+	step := func(kind byte) *openwire.TransactionInfo {
+		return &openwire.TransactionInfo{BaseCommand: answered, ConnectionID: w.id,
+			TransactionID: m.TransactionID, Type: kind}
+	}
+	w.call(step(openwire.TransactionBegin))
+	w.call(m, step(openwire.TransactionEnd))
+	w.call(step(openwire.TransactionPrepare))
+	w.call(step(openwire.TransactionCommitTwoPhase))
+}
+
 // waitingSteps are what waitingBudget and waitingSwitches apply to.
 var waitingSteps = map[string]func(*waiter){"send": (*waiter).send, "commit": (*waiter).commit}
 
@@ -116,6 +131,23 @@ func TestAWaitingClientStaysWithinItsBudgetOfSystemCalls(t *testing.T) {
 				c.within(b.what, float64(len(found))/steps, b.most)
 			}
 		})
+	}
+}
+
+func TestAnXABranchWithOneSendTakesOneSyncForEachPhase(t *testing.T) {
+	need.Linux(t)
+	const steps = 200
+	c := startCounted(t, budget{})
+	w := dialWaiter(t, c.way[0].Addr())
+	w.commitBranch()
+	syncs, err := c.l.syncsDuring([]int{c.way[0].PID()}, func() {
+		for range steps {
+			w.commitBranch()
+		}
+	})
+	need.Feature(t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
+	if got := float64(syncs) / steps; got < 2 || got > 2.2 {
+		t.Errorf("%.2f syncs for a branch, want 2", got)
 	}
 }
 
