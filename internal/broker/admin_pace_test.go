@@ -30,7 +30,8 @@ func TestAMoveKeepsItsRateAndItsOrder(t *testing.T) {
 				}
 			}
 			h.advance(2 * time.Second)
-			if !got.ended || got.err != nil || !slices.Equal(bodiesOf(h.listed(queueTo)), numbers(1, count)) {
+			moved := bodiesOf(h.listed(queueTo))
+			if !got.ended || got.err != nil || !slices.Equal(moved, numbers(1, count)) {
 				t.Errorf("%s: %+v", name, got)
 			}
 			h.crashAndRestart().wantQueueSize(queueQ, 0)
@@ -69,7 +70,8 @@ func TestADryRunCountsWhatTheActionDoesAndChangesNothing(t *testing.T) {
 				t.Errorf("%s: the dry run of %+v has changed something", name, request)
 			}
 			got := h.apply(request)
-			if !foreseen.ended || foreseen.Result != got.Result || (foreseen.err == nil) != (got.err == nil) {
+			failsAlike := (foreseen.err == nil) == (got.err == nil)
+			if !foreseen.ended || foreseen.Result != got.Result || !failsAlike {
 				t.Errorf("%s: %+v gives %+v, but its dry run %+v", name, request, got, foreseen)
 			}
 		}

@@ -237,7 +237,8 @@ func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	left := command.Notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt),
 		command.TextIf(x.NotRetried > 0,
 			fmt.Sprintf("%d that did not come from another queue or from a durable subscription of this"+
-				" broker (use hopwire move; a move to a topic reaches all of its subscribers again)", x.NotRetried)),
+				" broker (use hopwire move; a move to a topic reaches all of its subscribers again)",
+				x.NotRetried)),
 		command.TextIf(x.Rejected > 0,
 			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)+
 				command.TextIf(strings.HasPrefix(r.To, "topic://") && !r.Force,

@@ -51,7 +51,8 @@ func TestAPeriodIncludesItsStartAndNotItsEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	start, end := noon.Add(-2*time.Hour).UnixMilli(), noon.Add(-time.Hour).UnixMilli()
-	for arrived, want := range map[int64]bool{start - 1: false, start: true, end - 1: true, end: false} {
+	isIncluded := map[int64]bool{start - 1: false, start: true, end - 1: true, end: false}
+	for arrived, want := range isIncluded {
 		low := message.View{Message: &message.Message{BrokerInTime: arrived}}
 		high := message.View{Message: &message.Message{BrokerInTime: arrived, Priority: 4}}
 		if parsed.Matches(low) != want || parsed.Matches(high) {

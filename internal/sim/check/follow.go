@@ -112,9 +112,9 @@ func (m *Monitor) isSilent() bool {
 // maxBacklogTime limits the wait of fallsSilentAfterBacklog.
 const maxBacklogTime = 30 * time.Minute
 
-// fallsSilentAfterBacklog waits while the advisories that wait for bridges become fewer, and reports
-// whether the brokers fall silent then. A client that has polled leaves many advisories, which take
-// long to cross a slow link with a small prefetch.
+// fallsSilentAfterBacklog waits while the advisories that wait for bridges become fewer, and
+// reports whether the brokers fall silent then. A client that has polled leaves many advisories,
+// which take long to cross a slow link with a small prefetch.
 func (m *Monitor) fallsSilentAfterBacklog() bool {
 	deadline := m.w.Now() + maxBacklogTime
 	for left := m.pendingAdvisories(); left > 0 && m.w.Now() < deadline; {
