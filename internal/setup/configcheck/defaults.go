@@ -28,8 +28,9 @@ var defaults = []struct {
 			return b.DemandsLogins() && c.Web != nil && !c.Web.HasLogin()
 		}},
 	{[]string{
-		"Without peerGroups, a message from another broker gets its bridge's user as JMSXUserID.",
-		"If consumers need the sender's own name, name the bridges' group in peerGroups."},
+		"A message from another broker gets its bridge's user as JMSXUserID, unless that user may read",
+		"and write every destination. To keep the sender's name, and to let no other user claim to be",
+		"a broker, name the bridges' group in peerGroups."},
 		func(_ *config.Config, b *config.Broker) bool {
 			return b.PopulateUserID && b.Authenticates() && b.PeerGroups == nil
 		}},
