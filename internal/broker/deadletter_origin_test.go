@@ -84,3 +84,32 @@ func TestOnlyATrustedBrokerCanNameTheOriginOfADeadLetter(t *testing.T) {
 		})
 	}
 }
+
+func TestADeadLetterKeepsTheTimeOfItsFailureAcrossABridge(t *testing.T) {
+	failed, moved := &message.Origin{Destination: queueQ}, &message.Origin{Destination: queueQ,
+		Moved: true}
+	for name, c := range map[string]struct {
+		origin           *message.Origin
+		isBridge         bool
+		ageMs, wantAgeMs int64
+	}{
+		"a peer's dead letter":        {failed, true, 5000, 5000},
+		"from a clock that is ahead":  {failed, true, -5000, 0},
+		"one that an operator moved":  {moved, true, 5000, 0},
+		"a client that claims a time": {failed, false, 5000, 0},
+	} {
+		h := startBroker(t, nil, nil)
+		var peer *message.BrokerInfo
+		if c.isBridge {
+			peer = peerNamed("p", "10")
+		}
+		g := h.connect("g", "g", "", peer)
+		m := g.newMessage("g", sharedDLQ, 1)
+		m.BrokerInTime = h.Wall() - c.ageMs
+		m.SetExtra(message.Extra{Cluster: []message.BrokerID{c.origin.Entry()}})
+		g.mustDo(m)
+		if age := h.Wall() - h.listed(sharedDLQ)[0].BrokerInTime; age != c.wantAgeMs {
+			t.Errorf("%s is %d ms old, want %d", name, age, c.wantAgeMs)
+		}
+	}
+}

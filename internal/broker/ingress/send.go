@@ -218,7 +218,9 @@ const highestPriority = 9
 // Stamp sets the fields that every broker sets on arrival, and clears those that belong to one hop.
 func (in *Ingress) Stamp(m *message.Message, fromPeer bool) {
 	m.BrokerSequence = in.rt.NextSequence()
-	m.BrokerInTime = in.rt.Wall()
+	if now := in.rt.Wall(); !fromPeer || !hasTimeOfFailure(m) || m.BrokerInTime > now {
+		m.BrokerInTime = now
+	}
 	m.Header = message.Header{}
 	m.Priority = min(m.Priority, highestPriority)
 	m.Transaction = message.TransactionID{}
@@ -230,6 +232,13 @@ func (in *Ingress) Stamp(m *message.Message, fromPeer bool) {
 	if fromPeer {
 		in.expectReply(m.ReplyTo, m.BrokerPath)
 	}
+}
+
+// hasTimeOfFailure reports whether a peer's message is a dead letter whose BrokerInTime says when
+// it has failed. Operators select by that time, so it must not start again on each broker.
+func hasTimeOfFailure(m *message.Message) bool {
+	o := m.Origin()
+	return o != nil && !o.Moved && m.Destination.IsQueue() && m.BrokerInTime > 0
 }
 
 // deliver puts a copy of the message into each of its destinations.
