@@ -217,6 +217,10 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
+	if path == strictPath && resp.StatusCode == http.StatusNotFound {
+		return nil, message.Errorf(message.Unavailable, "broker %s: its version of Hopwire lacks"+
+			" --dry-run and --rate, so nothing was changed; upgrade it", c.Name)
+	}
 	return nil, c.errorOfResponse(resp)
 }
 
