@@ -146,6 +146,7 @@ func TestAnOperatorFindsAndReplaysConsumedOrders(t *testing.T) {
 		`^INCOMPLETE total: queue://orders: 1 consumed message\n.*broker a: .*keeps no consumed`,
 		always("browse", "orders", "--consumed", "--all-brokers", "--count"))
 	expectSteps(t, []commandStep{
+		{exitUsage, "delete orders -b b", `, 1 consumed message\): nothing was changed`},
 		{exitDone, "delete orders -b b -f", ``},
 		{exitDone, "send orders order-5 -b b", ``},
 		{exitDone, "browse orders --consumed -b b --count", `: 0 consumed messages\n`},

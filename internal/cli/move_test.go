@@ -24,8 +24,8 @@ func TestMessagesAreMovedCopiedAndRetried(t *testing.T) {
 	expect(t, exitDone, `: 10 messages copied to queue://SAMPLE\n$`, "copy", "Q", "SAMPLE",
 		"--limit=10")
 	expect(t, exitDone, `: 5 messages retried\n$`, "retry", "URGENT")
-	expect(t, exitDone, `: 0 messages retried; not retried: 35 that did not come from another queue`,
-		"retry", "Q")
+	expect(t, exitDone, `: 0 messages retried; not retried: 35 that did not come from another queue`+
+		`.*may not write to`, "retry", "Q")
 	expect(t, exitUsage, `nothing was changed`, "purge", "Q", "-s", "JMSPriority = 9")
 	expect(t, exitDone, `: 35 messages would be deleted\n`, "purge", "Q", "--dry-run")
 	expect(t, exitDone, `: 35 messages would be moved to queue://R\n`, "move", "Q", "R", "-n",

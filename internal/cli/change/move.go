@@ -137,7 +137,8 @@ func applyToMessages(ctx context.Context, s *command.Streams, which target.Netwo
 	force command.ForceFlag, r operate.MessageRequest,
 ) error {
 	force.Force = force.Force || r.DryRun
-	question := confirmation{force, string(r.Action) + " the selected messages of " + r.Queue, &r}
+	question := confirmation{ForceFlag: force, selects: &r,
+		what: string(r.Action) + " the selected messages of " + r.Queue}
 	if which.AllBrokers {
 		entry, counted, err := selectNetwork(ctx, s, which.Flags, question, r.Queue)
 		if err != nil {
@@ -237,8 +238,8 @@ func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	left := command.Notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt),
 		command.TextIf(x.NotRetried > 0,
 			fmt.Sprintf("%d that did not come from another queue or from a durable subscription of this"+
-				" broker (use hopwire move; a move to a topic reaches all of its subscribers again)",
-				x.NotRetried)),
+				" broker, or whose origin this login may not write to (use hopwire move; a move to a topic"+
+				" reaches all of its subscribers again)", x.NotRetried)),
 		command.TextIf(x.Rejected > 0,
 			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)+
 				command.TextIf(strings.HasPrefix(r.To, "topic://") && !r.Force,

@@ -97,7 +97,7 @@ func (c *Delete) Run(ctx context.Context, s *command.Streams) error {
 }
 
 func (c *Delete) remove(ctx context.Context, s *command.Streams, name string) error {
-	question := confirmation{ForceFlag: c.ForceFlag, what: "delete " + name}
+	question := confirmation{ForceFlag: c.ForceFlag, what: "delete " + name, deletesKept: true}
 	describe := func(r *manage.Removed) string { return name + " was deleted" + describeRemoved(r) }
 	if c.AllBrokers {
 		all, err := changeNetwork[allbrokers.Removed](ctx, s, c.Flags, question,

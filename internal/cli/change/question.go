@@ -22,6 +22,8 @@ type confirmation struct {
 	what string // as in "purge queue://Q"
 	// selects has the conditions on the messages, or is nil for the whole destination.
 	selects *operate.MessageRequest
+	// deletesKept is set if the consumed messages that the queue keeps are deleted too.
+	deletesKept bool
 }
 
 // unasked is the confirmation of a change that can be undone.
@@ -96,6 +98,9 @@ func (c confirmation) count(ctx context.Context, a *target.Broker, path string, 
 ) (string, error) {
 	text := fmt.Sprintf("%s, %d in flight, %s", plural.Of(d.Size, "message"), d.InFlight,
 		plural.Of(d.Consumers+d.Networks, "consumer"))
+	if c.deletesKept && d.Kept != nil && d.Kept.Messages > 0 {
+		text += ", " + plural.Of(d.Kept.Messages, "consumed message")
+	}
 	r := c.selects
 	if r == nil {
 		return text, nil
