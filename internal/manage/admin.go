@@ -25,7 +25,8 @@ type readOnlyKey struct{}
 
 // ReadOnly marks a request as that of an operator who may change nothing.
 func ReadOnly(ctx context.Context) context.Context {
-	return ReadOnlyBecause(ctx, "this login is read-only; a change needs a user with the admin role")
+	return ReadOnlyBecause(ctx, "this login is read-only; a change needs a user with the admin role,"+
+		" or with the role hopwire-operator for the user's own destinations")
 }
 
 // ReadOnlyBecause is ReadOnly with another text for the refusal.

@@ -4,8 +4,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"hopwire/client"
 	"hopwire/internal/server"
@@ -89,7 +91,7 @@ func TestAViewerChangesNothingEvenWithAllPermissions(t *testing.T) {
 	n.expect("vic", api+"/destination?name=red.orders", "", ok,
 		`"may":{"read":true,"send":false,"manage":false}`)
 	n.post("vic", "red.orders", denied, "read-only")
-	n.change("vic", "/destinations/purge", "red.orders", denied, "read-only")
+	n.change("vic", "/destinations/purge", "red.orders", denied, "read-only.*hopwire-operator")
 	n.apply("vic", "copy", "red.orders", "red.x", denied, "read-only")
 	n.expect("vic", "/api/message/red.orders?type=queue", "", denied, "read-only")
 }
@@ -143,8 +145,12 @@ func TestADeadLetterKeepsItsOwnerAcrossABridge(t *testing.T) {
 	a := n.connect("a")
 	a.fail("blue.orders", "blue1")
 	a.fail("red.orders", "red1")
+	n.await("root", api+"/messages?queue="+dlq, "blue1.*red1")
+	failedBy := strconv.FormatInt(time.Now().UnixMilli(), 10)
 	n.change("root", "/destinations/resume", dlq, ok, "")
 	central.await("root", api+"/messages?queue="+dlq, "blue1.*red1")
+	central.expect("root", api+"/messages/search?queue="+dlq+"&selector=JMSActiveMQBrokerInTime%3C%3D"+
+		failedBy, "", ok, `"matched":2,`)
 	central.wantTexts("ray", dlq, "red1")
 }
 
