@@ -42,8 +42,8 @@ func BytesBody(m *message.Message) []byte {
 }
 
 // encodeNative returns the original AMQP encoding of a message that was stored in that form. It
-// replaces only the header of a redelivery, and the delivery id. The sections are validated,
-// because any client can set propNative.
+// changes only the header of a redelivery, the delivery id, and an expiry that no longer holds.
+// The sections are validated, because any client can set propNative.
 func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 	if !isNative(m) {
 		return p, false
@@ -63,7 +63,8 @@ func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 		return p, false
 	}
 	p = Payload{Tail: content}
-	if count > 0 {
+	isStale := hasStaleExpiry(m, &s)
+	if count > 0 || isStale {
 		h, err := codec.ParseHeader(s.Header)
 		if err != nil {
 			return p, false
@@ -72,6 +73,9 @@ func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 			h.DeliveryCount = count
 			h.FirstAcquirer = false
 			p = Payload{Head: h.Append(nil), Tail: s.AfterHeader}
+		}
+		if isStale {
+			p = withoutExpiry(&s, h)
 		}
 	}
 	if bytes.Contains(m.Properties, []byte(message.DeliveryID)) {
