@@ -40,8 +40,10 @@ func (l *lab) costOfManyKept(count int) {
 	}
 	began := time.Now()
 	found := must.Get(l.hopwire(broker.Hopwire, "browse", "kept.many", "--consumed", "--count",
-		"--grep=absent", "--broker", b.Name()).CombinedOutput())(l.t)
-	fmt.Fprintf(l.log, "%s", found)
+		"--selector=JMSPriority >= 0", "--broker", b.Name()).CombinedOutput())(l.t)
+	if !strings.Contains(string(found), fmt.Sprintf(": %d consumed messages", kept)) {
+		l.t.Errorf("want %d kept messages: %s", kept, found)
+	}
 	addRow("after a search", began)
 	b.Kill9()
 	began = time.Now()

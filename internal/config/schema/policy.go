@@ -292,11 +292,9 @@ var policyAttributes = []Attribute{
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
 	attr("keepConsumed", Millis, "0", Supported, "how long a queue keeps the persistent messages "+
-		"that clients have consumed, for hopwire browse --consumed and hopwire copy --consumed. 0 "+
-		"turns it off, and deletes those that are kept").own().from(0),
-	attr("keepConsumedLimit", Size, "0", Supported, "the consumed messages that each matching queue "+
-		"may keep. Beyond it the oldest are deleted. With 0, only the store's space limits them").
-		own().from(0),
+		"that clients have consumed. 0 turns it off, and deletes those that are kept").own().from(0),
+	attr("keepConsumedLimit", Size, "0", Supported, "the size of each queue's consumed messages, "+
+		"beyond which the oldest are deleted. 0 means no limit").own().from(0),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,
 		"how long a queue waits before its first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Supported,
