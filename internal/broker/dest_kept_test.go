@@ -88,7 +88,8 @@ func TestAConsumedMessageIsKeptInTheWriteOfItsAcknowledgement(t *testing.T) {
 	h.advance(time.Second)
 	consumedAt, batches := h.Wall(), 0
 	h.onCommit = func(b *store.Batch) {
-		deletes := slices.ContainsFunc(b.Ops, func(o store.Op) bool { return o.Kind == store.DeleteMessage })
+		deletes := slices.ContainsFunc(b.Ops,
+			func(o store.Op) bool { return o.Kind == store.DeleteMessage })
 		if deletes != b.Puts() {
 			t.Errorf("a batch has the deletion (%v) or the copy (%v) alone", deletes, b.Puts())
 		}
@@ -106,7 +107,8 @@ func TestAConsumedMessageIsKeptInTheWriteOfItsAcknowledgement(t *testing.T) {
 		x.Expiration != m.Expiration || got.State != admin.Consumed || got.Consumption.Broker != "b" {
 		t.Errorf("it is listed as %+v: %+v", got, x)
 	}
-	if s := h.b.Status(); len(s.Destinations) != 1 || s.Destinations[0].Size != 0 || s.MemoryBytes != 0 {
+	s := h.b.Status()
+	if len(s.Destinations) != 1 || s.Destinations[0].Size != 0 || s.MemoryBytes != 0 {
 		t.Errorf("it shows in the status: %+v", s)
 	}
 	all := h.connect("w", "w", "", nil)
@@ -145,7 +147,8 @@ func TestAMessageThatIsConsumedBeforeItIsWrittenIsKept(t *testing.T) {
 func TestOnlyWhatAClientHasConsumedIsKept(t *testing.T) {
 	h := startBroker(t, nil, keepingAnHour)
 	g := h.connect("g", "g", "", nil)
-	for n, how := range []message.AckType{message.PoisonAck, message.ExpiredAck, message.DeliveredAck} {
+	for n, how := range []message.AckType{message.PoisonAck, message.ExpiredAck,
+		message.DeliveredAck} {
 		c := g.consume("g", queueQ)
 		m := g.newMessage("g", queueQ, int64(n+1))
 		g.do(m)

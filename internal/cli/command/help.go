@@ -217,8 +217,8 @@ var flagHelp = map[string]string{
 	"browseConsumed": "Read the consumed messages that the queue keeps (keepConsumed), as an" +
 		" operator. --since and --until then mean the time of consumption.",
 	"browseAnywhere": "Read the queue's waiting messages, its dead letters and its consumed messages.",
-	"copyConsumed": "Replay the consumed messages that the queue keeps (keepConsumed). The target may" +
-		" be the same queue.",
+	"copyConsumed": "Replay the consumed messages that the queue keeps (keepConsumed). The target" +
+		" may be the same queue.",
 	"browseHTTP": "Like --broker, for a broker's HTTP port, such as https://USER@HOST:8161.",
 	"browseSame": "A queue name, as an alternative to the argument.",
 	"browseURL":  "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",

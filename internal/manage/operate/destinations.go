@@ -234,8 +234,9 @@ func FromDetail(d *inspect.DestinationDetail) Destination {
 		BlockedMs: d.Counts.BlockedMs, GetsDeadLetters: d.GetsDeadLetters,
 		Policy: Policy{DeadLetterQueues: deadLetterQueues,
 			ProducerFlowControl: d.Policy.Memory.ProducerFlowControl,
-			Prioritized:         d.Policy.Dispatch.Prioritized, AlwaysRetroactive: d.Policy.AlwaysRetroactive,
-			MaxBrowsePageSize: d.Policy.MaxBrowsePageSize, MaxPageSize: d.Policy.MaxPageSize,
+			Prioritized:         d.Policy.Dispatch.Prioritized,
+			AlwaysRetroactive:   d.Policy.AlwaysRetroactive,
+			MaxBrowsePageSize:   d.Policy.MaxBrowsePageSize, MaxPageSize: d.Policy.MaxPageSize,
 			MaxProducersToAudit: d.Policy.MaxProducersToAudit, MaxAuditDepth: auditDepth,
 			BlockedWarningMs: d.Policy.BlockedProducerWarningInterval.Milliseconds(),
 			HasMemoryLimit:   d.Policy.Memory.LimitBytes > 0}}
