@@ -22,7 +22,7 @@ type MessageQuery struct {
 	Grep        string   `query:"grep" doc:"A text that the body must contain."`
 	IgnoreCase  bool     `query:"ignoreCase"`
 	Group       string   `query:"group" doc:"The id of a group of dead letters."`
-	Origin      string   `query:"origin" maxLength:"65535" doc:"Only the dead letters of this destination."`
+	Origin      string   `query:"origin" maxLength:"65535" doc:"Of a dead letter."`
 	MaxSequence int64    `query:"maxSequence" minimum:"0" doc:"From the result of a search."`
 	Entries     []string `query:"entry,explode" doc:"The entry of a message. Repeatable."`
 	Cutoff      string   `query:"cutoff" doc:"From a query: leaves out later messages."`
