@@ -23,8 +23,15 @@ func (n *Node) Backlogs() []Backlog { return n.readDisk(false) }
 // Kept is Backlogs for the consumed messages that queues keep.
 func (n *Node) Kept() []Backlog { return n.readDisk(true) }
 
-// HasLackedSpace reports whether the broker's disk has ever been given a limit.
-func (n *Node) HasLackedSpace() bool { return n.wasLimited }
+// HasLackedSpace reports whether one of the broker's disks has ever been given a limit.
+func (n *Node) HasLackedSpace() bool {
+	for _, m := range n.machines() {
+		if m.HasLackedSpace() {
+			return true
+		}
+	}
+	return n.wasLimited
+}
 
 func (n *Node) readDisk(ofConsumed bool) (all []Backlog) {
 	headers, err := n.disk.store.Headers()

@@ -37,6 +37,8 @@ type Machine struct {
 	paused, suspended bool
 	suspendedAt       time.Duration
 	slept             time.Duration // the time of all suspensions that have ended
+
+	wasLimited bool // see HasLackedSpace
 }
 
 func (m *Machine) trace(format string, args ...any) {
@@ -111,7 +113,13 @@ func (m *Machine) uptime() time.Duration {
 
 // SetCapacity limits the size of the store's messages; 0 is no limit. With less than reserve bytes
 // free, the disk is full.
-func (m *Machine) SetCapacity(capacity, reserve int64) { m.capacity, m.reserve = capacity, reserve }
+func (m *Machine) SetCapacity(capacity, reserve int64) {
+	m.capacity, m.reserve = capacity, reserve
+	m.wasLimited = m.wasLimited || capacity > 0
+}
+
+// HasLackedSpace reports whether the store has ever been given a limit.
+func (m *Machine) HasLackedSpace() bool { return m.wasLimited }
 
 // Space returns the size and the free space of the member's store.
 func (m *Machine) Space() store.Space {
