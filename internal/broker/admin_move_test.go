@@ -340,3 +340,22 @@ func TestRetryReturnsADeadLetterToItsDurableSubscriberAlone(t *testing.T) {
 			live.got)
 	}
 }
+
+func TestRetryLeavesADeadLetterThatAFullSubscriptionWouldDrop(t *testing.T) {
+	h := startBroker(t, nil, func(o *Options) {
+		o.Persistent = false
+		o.MemoryLimitBytes = 1 << 20
+	})
+	r := h.subscribe("shop", "s", "P", nil)
+	h.publish("P", 1, 1)
+	r.ack(r.id, topicNamed("P"), r.delivered[0], message.PoisonAck, message.TransactionID{})
+	r.leave()
+	memory := h.b.dests.FindDurable("shop", "s").Dest.Usage
+	const everything = 1 << 40
+	memory.Add(everything)
+	got := h.apply(admin.Request{Action: admin.Retry, Queue: sharedDLQ})
+	memory.Add(-everything)
+	if got.NotRetried != 1 || len(h.listed(sharedDLQ)) != 1 {
+		t.Errorf("got %+v", got)
+	}
+}

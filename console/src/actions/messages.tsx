@@ -38,7 +38,7 @@ function skipped(result: Applied): string {
     "in flight to a consumer": result.inFlight,
     "in a transaction": result.transacted,
     "in doubt at a peer": result.inDoubt,
-    "without an original queue or subscription": result.notRetried,
+    "without an original queue or subscription that takes them from you": result.notRetried,
     "that no selector at the target matches": result.rejected,
     "whose body cannot be searched": result.unreadable,
   }).flatMap(([why, n]) => (n ? [`${count(n)} ${why}`] : []));

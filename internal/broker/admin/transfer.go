@@ -122,6 +122,9 @@ func (s *Scan) subscriptionOf(m *message.Message) *dest.Binding {
 	if sub == nil || sub.Metadata.Peer != "" || sub.Frozen {
 		return nil
 	}
+	if !s.a.rt.Persistent && sub.IsOffline() && sub.Dest.Usage.Full() {
+		return nil // the subscription would drop it
+	}
 	h := sub.BindingOf(s.get(o.Destination))
 	if h == nil || sub.Refuses(s.readdressed(m, o.Destination)) != "" {
 		return nil
