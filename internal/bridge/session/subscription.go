@@ -292,10 +292,11 @@ func (s *Session) awaitResponses(d *demandSub, lastID int32) {
 // withdrawRoute advertises at once that a closing subscription is no longer a route, however long
 // its responses take.
 func (s *Session) withdrawRoute(d *demandSub) {
+	mayLeadToOwners := d.Dest.IsQueue() && (s.group.roaming || s.hello.HopwireLevel > 0)
 	if now := d.described; now.Routed && d.State.Closing() {
 		now.Routed = false
 		s.describe(d, now)
-	} else if s.group.roaming && d.Dest.IsQueue() && d.State.Closing() {
+	} else if mayLeadToOwners && d.State.Closing() {
 		s.group.local.Wake(d.id) // its message groups need another owner now
 	}
 	d.route.review()
