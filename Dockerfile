@@ -1,6 +1,6 @@
 # The container image: docs/start/container.md. `make dist` builds the same one without a Docker engine,
 # and reads the last stage of this file for its settings (tools/image).
-FROM --platform=$BUILDPLATFORM golang:1.26.12 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27.5 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -3,7 +3,7 @@
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
 # database, benchstat, strace, ip, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Keycloak, Helm, promtool,
-# OpenSSH, sudo, Chromium, Node.js and the console's npm packages.
+# OpenSSH, sudo, Chromium and the console's npm packages. Java, Maven and Node.js must be installed.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
@@ -29,6 +29,15 @@ stamp() { { go env GOVERSION; cat "$@"; } | sha256sum | cut -c1-32; }
 # current FOLDER WORD: whether FOLDER was filled under this stamp.
 current() { [ -f "$1/.stamp" ] && [ "$(cat "$1/.stamp")" = "$2" ]; }
 
+# require NAME VERSION COMMAND...: ends the script unless COMMAND prints that version or a later one.
+require() {
+  local found
+  found=$("${@:3}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || true
+  printf '%s\n' "$2" "${found:-0}" | sort -CV && return
+  say "the tests need $1 $2 or later, and the PATH has ${found:-none}; install it first" >&2
+  exit 1
+}
+
 apt_install() {
   if [ "$(id -u)" != 0 ]; then
     say "missing packages: $*; run as root, or: apt-get install $*" >&2
@@ -45,8 +54,7 @@ apt_install() {
 packages() {
   local need=() services=() service
   [ -f /usr/share/activemq/bin/activemq.jar ] || need+=(activemq)
-  command -v javac >/dev/null || need+=(default-jdk-headless)
-  command -v mvn >/dev/null || need+=(maven)
+  [ -x /usr/lib/jvm/default-java/bin/javac ] || need+=(default-jdk-headless) # for that ActiveMQ
   command -v strace >/dev/null || need+=(strace)
   command -v ip >/dev/null || need+=(iproute2)
   [ -x /usr/sbin/mkfs.ext4 ] || need+=(e2fsprogs)
@@ -57,7 +65,6 @@ packages() {
   /usr/bin/python3 -c 'import paho.mqtt' 2>/dev/null || need+=(python3-paho-mqtt)
   /usr/bin/python3 -c 'import proton' 2>/dev/null || need+=(python3-qpid-proton)
   command -v mosquitto_pub >/dev/null || need+=(mosquitto-clients)
-  command -v npm >/dev/null || need+=(nodejs npm)
   [ -x /usr/sbin/dnsmasq ] || need+=(dnsmasq-base)
   command -v sudo >/dev/null || need+=(sudo)
   [ -x /usr/sbin/sshd ] || services+=(ssh) # openssh-server and its client
@@ -120,10 +127,7 @@ console() {
   want=$(stamp console/package-lock.json)
   current "$to" "$want" && return
   say "the console's npm packages to $to"
-  npm --prefix console ci --engine-strict --loglevel error </dev/null || {
-    say "npm failed; the console needs Node.js 20.19 or later, and this is $(node --version)" >&2
-    exit 1
-  }
+  npm --prefix console ci --engine-strict --loglevel error </dev/null
   echo "$want" >"$to/.stamp"
 }
 
@@ -231,6 +235,10 @@ if [ "${1:-}" = site ]; then
   mdbook
   exit
 fi
+
+require Java 25 javac --version
+require Maven 3.10 mvn -B --version
+require Node.js 26 node --version
 
 if [ "${1:-}" = bench ]; then
   packages

@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 60
     # The scripts install Debian's packages. The tests mount file systems and enter namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

@@ -73,7 +73,7 @@ type host string
 
 func startHost(t *testing.T) host {
 	home, port := need.ActiveMQ(t), strconv.Itoa(broker.FreePort(t))
-	cmd := exec.Command("java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+	cmd := exec.Command(need.DebianJDK+"java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
 		"-cp", home+"/lib/*:"+home+"/lib/optional/*", "testdata/Host.java", port)
 	var said wait.Output
 	cmd.Stderr = &said

@@ -11,7 +11,7 @@ import (
 const sample = `-- go.mod
 module m
 
-go 1.26
+go 1.27
 -- m.go
 package m
 

@@ -1,11 +1,21 @@
 name: Set up
-description: Node.js, which is too old in Debian, micromamba, and the caches of earlier runs
+description: Node.js, Java and Maven, which are too old in Debian, micromamba, and the caches of earlier runs
 runs:
   using: composite
   steps:
     - uses: actions/setup-node@v5
       with:
-        node-version: 22
+        node-version: 26
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+    - run: |
+        maven=apache-maven-3.10.3
+        curl -fsS "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/$maven-bin.tar.gz" |
+          tar -xz -C /opt
+        echo "/opt/$maven/bin" >>"$GITHUB_PATH"
+      shell: bash
     # make deps installs kube-apiserver, etcd and Helm with it.
     - uses: mamba-org/setup-micromamba@v2
       with:

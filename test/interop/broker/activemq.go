@@ -36,9 +36,10 @@ func (b *Broker) activemq() *exec.Cmd {
 	b.t.Helper()
 	home := need.ActiveMQ(b.t)
 	log := b.write("log4j.properties", strings.ReplaceAll(logging, "{dir}", b.dir))
-	return b.java("-Dlog4j.configuration=file:"+log, "-Dactivemq.home="+home, "-cp", b.classPath(
-		filepath.Join(home, "lib", "*"), filepath.Join(home, "lib", "optional", "*"),
-		filepath.Join(home, "bin", "activemq.jar")))
+	jars := b.classPath(filepath.Join(home, "lib", "*"), filepath.Join(home, "lib", "optional", "*"),
+		filepath.Join(home, "bin", "activemq.jar"))
+	return b.java(need.DebianJDK+"java", "-Dlog4j.configuration=file:"+log, "-Dactivemq.home="+home,
+		"-cp", jars)
 }
 
 // classPath joins ActiveMQ's jars with those that a database needs. The pool comes first, because
@@ -57,12 +58,12 @@ func (b *Broker) activemq6() *exec.Cmd {
 	b.t.Helper()
 	jars := need.ActiveMQ6(b.t)
 	log := b.write("log4j2.properties", strings.ReplaceAll(logging6, "{dir}", b.dir))
-	return b.java("-Dlog4j2.configurationFile=file:"+log, "-Dactivemq.home="+b.dir,
+	return b.java("java", "-Dlog4j2.configurationFile=file:"+log, "-Dactivemq.home="+b.dir,
 		"-cp", b.classPath(filepath.Join(jars, "*")))
 }
 
 // java returns the command for ActiveMQ's main class, with the options common to both versions.
-func (b *Broker) java(more ...string) *exec.Cmd {
+func (b *Broker) java(program string, more ...string) *exec.Cmd {
 	jvm := []string{"-Xms64m", "-Xmx1g"}
 	if !b.o.Bench { // quick to start
 		jvm = []string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
@@ -76,7 +77,7 @@ func (b *Broker) java(more ...string) *exec.Cmd {
 	if b.o.Config == "" && !b.o.Bench && b.dump == "" {
 		file += "?validate=false" // reading the schema is a quarter of the start; the file is generated
 	}
-	return exec.Command("java", append(append(jvm, more...), "org.apache.activemq.console.Main",
+	return exec.Command(program, append(append(jvm, more...), "org.apache.activemq.console.Main",
 		"start", file)...)
 }
 

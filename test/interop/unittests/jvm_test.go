@@ -66,8 +66,8 @@ func (p *pool) take(t *testing.T) *jvm {
 	log, err := os.OpenFile(filepath.Join(temp, "log"), os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
 	must.OK(t, err)
 	cmd := exec.Command("unshare", "--map-root-user", "--net", "--uts", "--pid", "--mount-proc",
-		"--kill-child", "sh", "-c", isolate, "sh",
-		"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+		"--kill-child", "sh", "-c", isolate, "sh", need.DebianJDK+"java",
+		"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // for a faster start
 		"--add-opens=java.base/java.lang=ALL-UNNAMED", "-Djava.net.preferIPv4Stack=true",
 		"-Dhopwire.binary="+p.binary, fmt.Sprint("-Dhopwire.seconds=", *seconds),

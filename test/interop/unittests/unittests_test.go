@@ -100,7 +100,8 @@ func compileStandIn(t *testing.T, jars string) string {
 	must.OK(t, err)
 	classes := t.TempDir()
 	args := []string{"-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", classes, "-cp", jars}
-	if text, err := exec.Command("javac", append(args, sources...)...).CombinedOutput(); err != nil {
+	javac := exec.Command(need.DebianJDK+"javac", append(args, sources...)...)
+	if text, err := javac.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	found, err := filepath.Glob(jars + ".jar")

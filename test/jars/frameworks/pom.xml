@@ -11,12 +11,12 @@
     <dependency>
       <groupId>org.apache.camel</groupId>
       <artifactId>camel-core</artifactId>
-      <version>4.17.0</version>
+      <version>4.22.3</version>
     </dependency>
     <dependency>
       <groupId>org.apache.camel</groupId>
       <artifactId>camel-jms</artifactId>
-      <version>4.17.0</version>
+      <version>4.22.3</version>
     </dependency>
     <dependency>
       <groupId>com.atomikos</groupId>

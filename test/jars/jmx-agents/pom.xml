@@ -19,7 +19,7 @@
     <dependency>
       <groupId>io.prometheus.jmx</groupId>
       <artifactId>jmx_prometheus_httpserver</artifactId>
-      <version>0.20.0</version>
+      <version>1.0.1</version>
       <exclusions>
         <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
       </exclusions>

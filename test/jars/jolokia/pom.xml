@@ -11,7 +11,7 @@
     <dependency>
       <groupId>org.jolokia</groupId>
       <artifactId>jolokia-agent-jvm</artifactId>
-      <version>2.6.0</version>
+      <version>2.6.5</version>
       <classifier>javaagent</classifier>
       <exclusions>
         <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
@@ -20,12 +20,12 @@
     <dependency>
       <groupId>org.jolokia</groupId>
       <artifactId>jolokia-client-java</artifactId>
-      <version>2.6.0</version>
+      <version>2.6.5</version>
     </dependency>
     <dependency>
       <groupId>org.jolokia</groupId>
       <artifactId>jolokia-client-jmx-adapter</artifactId>
-      <version>2.6.0</version>
+      <version>2.6.5</version>
     </dependency>
   </dependencies>
 </project>

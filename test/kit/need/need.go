@@ -49,7 +49,9 @@ func javaDirectory(dir, marker string) probe {
 
 func activeMQ() probe {
 	const debian = "/usr/share/activemq"
-	return javaDirectory(cmp.Or(os.Getenv("ACTIVEMQ_HOME"), debian), "bin/activemq.jar")
+	p := javaDirectory(cmp.Or(os.Getenv("ACTIVEMQ_HOME"), debian), "bin/activemq.jar")
+	p.why = cmp.Or(p.why, file(DebianJDK+"javac").why)
+	return p
 }
 
 // jars looks for a directory of jars from scripts/deps.sh.
@@ -147,6 +149,10 @@ func Java(t testing.TB) {
 	t.Helper()
 	require(t, "Java", java())
 }
+
+// DebianJDK has the programs of the Java for which Debian has built ActiveMQ 5.17. That broker
+// calls Subject.getSubject, which fails since Java 23. All clients run on the Java in the PATH.
+const DebianJDK = "/usr/lib/jvm/default-java/bin/"
 
 // ActiveMQ requires Java and ActiveMQ 5.17, and returns its directory: $ACTIVEMQ_HOME if set, and
 // otherwise Debian's.
