@@ -82,7 +82,7 @@ func TestASilentBrokerIsGivenUp(t *testing.T) {
 func TestAKeepAliveThatAsksIsAnswered(t *testing.T) {
 	b := newScript(t)
 	_, p := b.dialed(b.uri() + "?wireFormat.maxInactivityDuration=0")
-	p.Send(&openwire.KeepAliveInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true}})
+	p.Send(&openwire.KeepAliveInfo{ResponseRequired: true})
 	x, err := p.Read()
 	if alive, is := x.(*openwire.KeepAliveInfo); !is || alive.ResponseRequired {
 		t.Fatalf("the answer is %+v, %v", x, err)

@@ -111,7 +111,7 @@ func Dial(ctx context.Context, uri string, opts ...Option) (*Conn, error) {
 	c.id = &openwire.ConnectionId{Value: seed + ":1"}
 	clientID := cmp.Or(c.settings.clientID, seed+"-0:1")
 	c.info = &openwire.ConnectionInfo{
-		BaseCommand:  openwire.BaseCommand{CommandID: 1, ResponseRequired: true},
+		CommandID: 1, ResponseRequired: true,
 		ConnectionID: c.id, ClientID: clientID, UserName: c.settings.user,
 		Password: c.settings.password, Manageable: true, ClientMaster: true,
 		FaultTolerant: t.failover != nil,

@@ -505,9 +505,9 @@ func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
 
 func TestTheNetworkDurablesOfARemovedConnectorAreReportedAsOrphans(t *testing.T) {
 	w := newWorld(t, nil)
-	w.local.durables = []network.NetworkDurable{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
-		Topic: message.Destination{Kind: message.Topic, Name: "T"},
-		Terms: network.DurableMetadata{Connector: "nc1", Peer: "netB"}}}
+	w.local.durables = []network.NetworkDurable{{Name: "NC-DS_netA_T",
+		Topic:     message.Destination{Kind: message.Topic, Name: "T"},
+		Connector: "nc1", Peer: "netB"}}
 	w.c.Remove(func() {})
 	w.env.advance(orphanWait)
 	if e := w.events[len(w.events)-1]; e.Kind != session.DurableOrphaned {

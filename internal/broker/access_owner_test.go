@@ -272,7 +272,7 @@ func (n *newsroom) openSession(user, clientID string, clean bool) (*durableClien
 	*sessions.Device, error) {
 	c := n.login(user, clientID)
 	s, _, err := c.OpenMQTTSession(sessions.Request{CleanStart: clean, Expiry: sessions.Never,
-		Front: sessions.Front{Detached: func() {}}})
+		Detached: func() {}})
 	return c, s, err
 }
 

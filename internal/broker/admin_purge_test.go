@@ -56,8 +56,8 @@ func TestPurgeKeepsInFlightAndTransactedMessages(t *testing.T) {
 	h.b.Purge(q, "root", func(p admin.Purged, _ error) { got = p })
 	p.produce("x", q, 2) // the purge has only begun
 	h.run()
-	if want := (admin.Purged{Dropped: 600 - 11, Held: admin.Held{InFlight: 10,
-		Transacted: 1}}); got != want {
+	if want := (admin.Purged{Dropped: 600 - 11, InFlight: 10,
+		Transacted: 1}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	if n := h.b.dests.Find(q).Queue.Len(); n != 12 {
@@ -76,7 +76,7 @@ func TestPurgeKeepsMessagesOfRecoveredBranch(t *testing.T) {
 	h = h.crashAndRestart()
 	in := queueNamed("in")
 	if got, want := h.purge(in), (admin.Purged{Dropped: 1,
-		Held: admin.Held{Transacted: 2}}); got != want {
+		Transacted: 2}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	h.connect("m", "m", "", nil).xaSteps(xid(1), rollback, "ok")
@@ -98,7 +98,7 @@ func TestPurgeKeepsInDoubtMessages(t *testing.T) {
 			h.run()
 		}
 		got := h.purge(q)
-		want := admin.Purged{Dropped: 3000 - 1199, Held: admin.Held{InDoubt: 1199}}
+		want := admin.Purged{Dropped: 3000 - 1199, InDoubt: 1199}
 		if loaded {
 			want.Dropped, want.InFlight = want.Dropped-1, 1
 		}

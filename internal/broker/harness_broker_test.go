@@ -77,7 +77,7 @@ func startBrokerAt(t *testing.T, now time.Duration, disk *mem.Store,
 	if disk == nil {
 		disk = mem.New()
 	}
-	h := &testBroker{t: t, Clock: looptest.Clock{Now: now}, disk: disk}
+	h := &testBroker{t: t, Now: now, disk: disk}
 	headers, err := disk.Headers()
 	if err != nil {
 		t.Fatal(err)

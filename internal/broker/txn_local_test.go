@@ -644,12 +644,12 @@ func TestCommitWaitsOnlyForItsOwnBatch(t *testing.T) {
 type numberedClient struct{ *testClient }
 
 func (f numberedClient) transact(how message.TransactionType, tx int64, commandID int32) {
-	f.Handle(&message.TransactionInfo{Header: message.Header{CommandID: commandID}, Connection: "c",
+	f.Handle(&message.TransactionInfo{CommandID: commandID, Connection: "c",
 		ID: message.TransactionID{Connection: "c", Value: tx}, Type: how})
 }
 
 func (f numberedClient) keepAlive(commandID int32) {
-	f.Handle(&message.KeepAliveInfo{Header: message.Header{CommandID: commandID}})
+	f.Handle(&message.KeepAliveInfo{CommandID: commandID})
 }
 
 func TestEmptyCommitNeedsAllCommandIDsSinceBegin(t *testing.T) {

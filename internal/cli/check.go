@@ -106,7 +106,7 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 			len(c.Files), configcheck.MaxFiles))
 	}
 	o := configcheck.Options{
-		Options:        config.Options{Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop},
+		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop,
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}
 	var files []*configcheck.File
 	seen := map[string]bool{}

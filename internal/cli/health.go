@@ -172,7 +172,7 @@ func (c *healthCommand) judge(ctx context.Context, brokers []*target.Broker,
 	for _, h := range all {
 		isMaster := func(other *healthReport) bool { return slaveOf(h.status, other.status) }
 		if slices.ContainsFunc(all, isMaster) { // which has the findings
-			*h = healthReport{Health: operate.Health{Broker: h.Broker, Healthy: true}, status: h.status}
+			*h = healthReport{Broker: h.Broker, Healthy: true, status: h.status}
 		}
 	}
 	return all, err

@@ -24,14 +24,14 @@ func rules() *Map {
 		{Destination: dest(">"), Permissions: all(groups("admins"))},
 		{Destination: dest("topic://>"), Permissions: all(groups("admins"))},
 		{Destination: dest("USERS.>"), Permissions: all(groups("users"))},
-		{Destination: dest("USERS.READ.>"), Permissions: Permissions{Read: groups("guests")}},
-		{Destination: dest("*.MIDDLE.*"), Permissions: Permissions{Read: groups("middle")}},
-		{Destination: dest("ONE,TWO.>"), Permissions: Permissions{Write: groups("several")}},
+		{Destination: dest("USERS.READ.>"), Read: groups("guests")},
+		{Destination: dest("*.MIDDLE.*"), Read: groups("middle")},
+		{Destination: dest("ONE,TWO.>"), Write: groups("several")},
 		{Destination: dest("ANY"), Permissions: all(groups("*"))},
 		{Destination: dest("ME"), Permissions: all(groups("alice"))},
-		{Destination: dest("topic://T"), Permissions: Permissions{Read: groups("users")}},
+		{Destination: dest("topic://T"), Read: groups("users")},
 		{Destination: dest("topic://ActiveMQ.Advisory.Consumer.>"),
-			Permissions: Permissions{Read: groups("bridges")}},
+			Read: groups("bridges")},
 	}}
 }
 
@@ -119,7 +119,7 @@ func TestTheGroupsThatHaveAPermissionAreToldOnce(t *testing.T) {
 func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) {
 	read := Permissions{Read: groups("users")}
 	m := &Map{Default: &read,
-		Entries: []Entry{{Destination: dest("A"), Permissions: Permissions{Write: groups("users")}}}}
+		Entries: []Entry{{Destination: dest("A"), Write: groups("users")}}}
 	users := &message.Principal{User: "u", Groups: []string{"users"}}
 	for _, c := range []struct {
 		destination string
@@ -198,7 +198,7 @@ func TestAnIndexChangesNoDecision(t *testing.T) {
 func TestAllMayCreateOnlyIfNoSenderLacksAdmin(t *testing.T) {
 	entry := func(name, write, admin string) Entry {
 		return Entry{Destination: dest(name),
-			Permissions: Permissions{Write: strings.Fields(write), Admin: strings.Fields(admin)}}
+			Write: strings.Fields(write), Admin: strings.Fields(admin)}
 	}
 	ofUsers := func(e Entry) Entry {
 		e.OfUsers = true

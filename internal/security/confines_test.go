@@ -9,7 +9,7 @@ import (
 func TestOnlyAPermissionToReadByUserConfines(t *testing.T) {
 	m := &Map{Entries: []Entry{{
 		Destination: message.Destination{Kind: message.Topic, Name: "m.{user}.>"},
-		Permissions: Permissions{Read: Roles{"meters"}, Write: Roles{"staff"}}}}}
+		Read:        Roles{"meters"}, Write: Roles{"staff"}}}}
 	meter := &message.Principal{User: "m1", Groups: []string{"meters"}}
 	if !m.Confines(meter) || m.Confines(&message.Principal{User: "ann", Groups: []string{"staff"}}) {
 		t.Error("want the meter confined, and nobody else")

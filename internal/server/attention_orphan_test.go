@@ -15,7 +15,7 @@ func TestTheOrphanOfARemovedPeerIsNotToBeAdoptedByThatPeer(t *testing.T) {
 	for isRemoved, want := range map[bool]string{false: "hopwire adopt-durable bridge orphan",
 		true: "hopwire remove-durable bridge orphan"} {
 		f := &inspect.Finding{Durable: key}
-		markOrphan(f, []bridge.Orphan{{Proxy: bridge.Proxy{DurableKey: key}, PeerIsRemoved: isRemoved}})
+		markOrphan(f, []bridge.Orphan{{DurableKey: key, PeerIsRemoved: isRemoved}})
 		if !slices.Equal(f.Row.Commands, []string{want}) {
 			t.Errorf("the commands are %q, want %q", f.Row.Commands, want)
 		}

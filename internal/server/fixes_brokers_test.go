@@ -54,7 +54,7 @@ func startFiled(t *testing.T, name, content string) *filed {
 	if !strings.Contains(content, "<transportConnectors>") {
 		content += anyPort
 	}
-	b := &filed{linked: linked{t: t}, name: name, dir: t.TempDir()}
+	b := &filed{t: t, name: name, dir: t.TempDir()}
 	b.text = fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName=%q`+
 		` dataDirectory=%q>%s</broker>`, name, b.dir, content)
 	b.edit("", "")

@@ -20,7 +20,6 @@ import (
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/web"
-	"hopwire/internal/web/fileserver"
 	"hopwire/internal/web/jolokia"
 )
 
@@ -97,7 +96,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	}
 	if f := plan.Files; f != nil {
 		h.options.Files = &web.Files{Roles: f.Roles,
-			Options: fileserver.Options{Dir: f.Dir, MaxBytes: o.FileServerLimit, Free: disk.Free}}
+			Dir: f.Dir, MaxBytes: o.FileServerLimit, Free: disk.Free}
 	}
 	var ctx context.Context
 	ctx, h.cancel = context.WithCancel(context.Background())

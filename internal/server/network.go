@@ -46,7 +46,7 @@ func (mg *management) surveyMap(ctx context.Context) (*operate.Map, error) {
 // Locate implements operate.Network.
 func (mg *management) Locate(ctx context.Context, destination,
 	id string) (*operate.Location, error) {
-	return mg.locate(ctx, destination, survey.Question{TraceQuery: operate.TraceQuery{MessageID: id}})
+	return mg.locate(ctx, destination, survey.Question{MessageID: id})
 }
 
 // Count implements operate.Network.

@@ -64,7 +64,7 @@ func (mg *management) lostPeers() (peers []survey.Peer) {
 }
 
 func (mg *management) lostPeer(id message.BrokerID, name string, feeds bool) survey.Peer {
-	return survey.Peer{Broker: survey.Broker{ID: id, Name: name}, FeedDown: feeds,
+	return survey.Peer{ID: id, Name: name, FeedDown: feeds,
 		NotAsked: "its bridge with " + mg.b.config.Name + " is down"}
 }
 
@@ -203,9 +203,9 @@ func (mg *management) reportLocation(ctx context.Context,
 		shorten(x)
 	}
 	d := &x.Destination
-	l := &survey.Location{Absent: !found, Whereabouts: operate.Whereabouts{Size: d.Size,
+	l := &survey.Location{Absent: !found, Size: d.Size,
 		Producers: d.Producers, ConsumerCount: d.Consumers, Explanation: x,
-		NoAdvisories: !mg.b.config.AdvisorySupport}}
+		NoAdvisories: !mg.b.config.AdvisorySupport}
 	return readLoop(ctx, mg.b, func() survey.Report {
 		l.Consumers = operate.FromClients("", mg.b.core.ConsumersOf(name, maxLocatedConsumers)).Consumers
 		for i := range l.Consumers {
@@ -227,8 +227,8 @@ func (mg *management) reportCount(name message.Destination) survey.Report {
 		e.Status = listed[0]
 	}
 	l := &survey.Location{Absent: len(listed) == 0, Others: mg.consumersOfOthers(name),
-		Whereabouts: operate.Whereabouts{Size: e.Status.Size, Producers: e.Status.Producers,
-			ConsumerCount: e.Status.Consumers, Explanation: manage.FromExplanation(mg.b.config.Name, &e)}}
+		Size: e.Status.Size, Producers: e.Status.Producers,
+		ConsumerCount: e.Status.Consumers, Explanation: manage.FromExplanation(mg.b.config.Name, &e)}
 	return survey.Report{Location: l, Peers: mg.missingPeers()}
 }
 
@@ -251,8 +251,8 @@ func (mg *management) consumersOfOthers(name message.Destination) (others []surv
 		i, known := index[c.Broker]
 		if !known {
 			i, index[c.Broker] = len(others), len(others)
-			others = append(others, survey.Other{ID: c.Broker, Whereabouts: operate.Whereabouts{
-				Broker: cmp.Or(mg.b.core.BrokerName(c.Broker), string(c.Broker))}})
+			others = append(others, survey.Other{ID: c.Broker,
+				Broker: cmp.Or(mg.b.core.BrokerName(c.Broker), string(c.Broker))})
 		}
 		o := &others[i]
 		if o.ConsumerCount++; o.ConsumerCount <= maxLocatedConsumers {
@@ -270,9 +270,9 @@ func (mg *management) reportSteps(ctx context.Context,
 		steps := &survey.Steps{OneIn: mg.b.core.Tracing(), More: more}
 		for i := range found {
 			s := &found[i]
-			steps.Steps = append(steps.Steps, survey.Step{Hops: s.Hops, TraceStep: operate.TraceStep{
+			steps.Steps = append(steps.Steps, survey.Step{Hops: s.Hops,
 				TimeMs: s.TimeMs, MessageID: s.MessageID, Step: string(s.Kind),
-				Destination: s.Dest.String(), Party: s.Party, Reason: string(s.Reason), Detail: s.Detail}})
+				Destination: s.Dest.String(), Party: s.Party, Reason: string(s.Reason), Detail: s.Detail})
 		}
 		return survey.Report{Steps: steps, Peers: mg.lostPeers()}
 	})

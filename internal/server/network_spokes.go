@@ -149,8 +149,8 @@ func (sp *spokeTable) absentBridges() (all []bridge.Status) {
 		}
 		x := bridge.Status{Name: s.Connector, State: bridge.Gone, Hopwire: s.Hopwire, Duplex: true,
 			Accepted: true, Error: "the bridge was stopped, and the peer has not connected again",
-			Since: sp.b.loop.Mono() - sp.sinceLeft(&s), History: bridge.History{LastPeer: s.ID,
-				LastPeerName: s.Name, LastPeerHopwire: s.Hopwire, LocalClientID: s.ClientID}}
+			Since: sp.b.loop.Mono() - sp.sinceLeft(&s), LastPeer: s.ID,
+			LastPeerName: s.Name, LastPeerHopwire: s.Hopwire, LocalClientID: s.ClientID}
 		x.Peer.ID, x.Peer.Name = s.ID, s.Name
 		if s.LeftMs < sp.b.started.UnixMilli() {
 			x.Error = "the peer has not connected since this broker started"

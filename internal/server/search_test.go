@@ -63,7 +63,7 @@ func everyBodyType(t *testing.T, text string) (list []export.Outgoing) {
 
 func grep(queue, text string) operate.SearchRequest {
 	return operate.SearchRequest{Queue: queue, Limit: 100,
-		MessageFilter: operate.MessageFilter{Grep: text}}
+		Grep: text}
 }
 
 // sendByOtherProtocols sends 5 messages with the text in their bodies, and 1 that has it elsewhere.
@@ -209,7 +209,7 @@ func TestDeadLettersAreGroupedWithoutTheirTimesAndIDs(t *testing.T) {
 		t.Fatalf("the groups are %q", groups)
 	}
 	done, err := b.Apply(ctx, operate.MessageRequest{Action: operate.Retry, Queue: "dead",
-		MessageFilter: operate.MessageFilter{Group: got.Groups[0].ID}}, nil)
+		Group: got.Groups[0].ID}, nil)
 	if err != nil || done.Done != 3 {
 		t.Errorf("retried %+v, %v", done, err)
 	}

@@ -326,7 +326,7 @@ func TestEveryKindOfOperationSurvivesFailoversAndCopies(t *testing.T) {
 	batches, seen := storetest.Batches(1, 200), map[store.OpKind]bool{}
 	for i, b := range batches[:80] {
 		job := func(i int) *store.Job {
-			return &store.Job{JobKey: store.JobKey{ID: store.JobID(i + 1), Due: 1000},
+			return &store.Job{ID: store.JobID(i + 1), Due: 1000,
 				Message: &message.Message{Destination: message.Destination{Kind: message.Queue, Name: "Q"}}}
 		}
 		b.Ops = append(b.Ops, store.Op{Kind: store.PutJob, Job: job(i)}, store.Op{Kind: store.Nothing})

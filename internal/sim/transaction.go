@@ -137,7 +137,7 @@ func (c *Client) replay(tx *Transaction) {
 	if m := c.w.txManager; m != nil {
 		m.busy[tx.id] = c
 	}
-	c.end.sendOwned(&message.TransactionInfo{Header: message.Header{CommandID: tx.beginID},
+	c.end.sendOwned(&message.TransactionInfo{CommandID: tx.beginID,
 		Connection: c.id, ID: tx.id, Type: message.Begin})
 	for _, h := range tx.Sends {
 		h.At = c.node

@@ -39,17 +39,17 @@ type replicatedRow struct {
 }
 
 var replicatedRows = []replicatedRow{
-	{row: row{number: 80, title: "100 sends in flight",
-		lines: []line{{rate, times(5), none}, {cpu, times(5), none}}}, load: windowed},
-	{row: row{number: 81, title: "one send at a time",
-		lines: []line{{rate, times(2), none}, {cpu, none, none}}}, load: synced},
-	{row: row{number: 82, title: "kill -9 of the master, backlog of {backlog}",
-		lines: []line{{pause, most(3000), none}}}, event: (*members).kill, backlogs: 1},
-	{row: row{number: 83, title: "a planned hand-over, backlog of {backlog}",
-		lines: []line{{pause, most(500), none}}}, event: (*members).handOver, backlogs: 1},
-	{row: row{number: 84, title: "a member rebuilds {backlog} messages under the load of 80, once",
+	{number: 80, title: "100 sends in flight",
+		lines: []line{{rate, times(5), none}, {cpu, times(5), none}}, load: windowed},
+	{number: 81, title: "one send at a time",
+		lines: []line{{rate, times(2), none}, {cpu, none, none}}, load: synced},
+	{number: 82, title: "kill -9 of the master, backlog of {backlog}",
+		lines: []line{{pause, most(3000), none}}, event: (*members).kill, backlogs: 1},
+	{number: 83, title: "a planned hand-over, backlog of {backlog}",
+		lines: []line{{pause, most(500), none}}, event: (*members).handOver, backlogs: 1},
+	{number: 84, title: "a member rebuilds {backlog} messages under the load of 80, once",
 		lines: []line{{rateLost, most(50), none}, {memberRSS, none, none}, {masterRSS, none, none},
-			{rebuildTime, none, none}}}, event: (*members).rebuild, backlogs: 2},
+			{rebuildTime, none, none}}, event: (*members).rebuild, backlogs: 2},
 }
 
 // chooseReplicated returns the rows that a list selects, or nil if it names any other row.

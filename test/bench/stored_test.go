@@ -41,23 +41,23 @@ type storedRow struct {
 var behindLines = []line{{rate, none, none}, {cpu, none, none}, {written, none, none}}
 
 var storedRows = []storedRow{
-	{row: row{number: 90, title: "{bytes} in bodies of 8 KiB, 20 queues", lines: []line{fillWritten,
-		{fillBytes, none, none}, {drainBytes, none, none}, {cpuOfBytes, times(5), none}, leftOver}},
+	{number: 90, title: "{bytes} in bodies of 8 KiB, 20 queues", lines: []line{fillWritten,
+		{fillBytes, none, none}, {drainBytes, none, none}, {cpuOfBytes, times(5), none}, leftOver},
 		load:    load.Options{Size: 8 << 10, Lanes: 20, Prefetch: 100},
 		measure: (*lab).fillAndDrain},
-	{row: row{number: 91, title: "{bytes} in bodies of 64 KiB, 50 queues", lines: []line{fillWritten,
-		{fillBytes, times(1.5), none}, {drainBytes, none, none}, {cpuOfBytes, times(3), none}, leftOver}},
+	{number: 91, title: "{bytes} in bodies of 64 KiB, 50 queues", lines: []line{fillWritten,
+		{fillBytes, times(1.5), none}, {drainBytes, none, none}, {cpuOfBytes, times(3), none}, leftOver},
 		load:    load.Options{Size: 64 << 10, Lanes: 50, Prefetch: 100},
 		measure: (*lab).fillAndDrain},
-	{row: row{number: 92, title: "{bytes} in bodies of 1 MiB, 4 queues", lines: []line{fillWritten,
-		{fillBytes, none, none}, {drainBytes, none, none}, {cpuOfBytes, none, none}, leftOver}},
+	{number: 92, title: "{bytes} in bodies of 1 MiB, 4 queues", lines: []line{fillWritten,
+		{fillBytes, none, none}, {drainBytes, none, none}, {cpuOfBytes, none, none}, leftOver},
 		load:    load.Options{Size: 1 << 20, Lanes: 4, Prefetch: 4},
 		measure: (*lab).fillAndDrain},
-	{row: row{number: 93, title: "a consumer {backlog} behind", lines: behindLines},
+	{number: 93, title: "a consumer {backlog} behind", lines: behindLines,
 		load: windowed, measure: (*lab).stayBehind},
-	{row: row{number: 94, title: "the same, replicated", lines: behindLines},
+	{number: 94, title: "the same, replicated", lines: behindLines,
 		load: windowed, measure: (*lab).stayBehind, start: (*lab).storingGroup},
-	{row: row{number: 95, title: "the same, PostgreSQL, without its CPU", lines: behindLines[:2]},
+	{number: 95, title: "the same, PostgreSQL, without its CPU", lines: behindLines[:2],
 		load: windowed, measure: (*lab).stayBehind, start: (*lab).storingDatabase},
 }
 

@@ -212,7 +212,7 @@ func (s *site) addPreparedBranch() string {
 			Type: openwire.TransactionBegin},
 		m,
 		&openwire.TransactionInfo{ConnectionID: conn, TransactionID: xid,
-			Type: openwire.TransactionPrepare, BaseCommand: openwire.BaseCommand{ResponseRequired: true}})
+			Type: openwire.TransactionPrepare, ResponseRequired: true})
 	openwireraw.Await[*openwire.IntegerResponse](k)
 	return fmt.Sprintf("XID:[1,globalId=%x,branchId=62]", name)
 }

@@ -54,7 +54,7 @@ func asker(t *testing.T, n *node, user string) func(question string) string {
 	}))
 	peer.Send(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: user}, BrokerName: user,
 		NetworkConnection: true})
-	peer.Send(&openwire.ConnectionInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true},
+	peer.Send(&openwire.ConnectionInfo{ResponseRequired: true,
 		ConnectionID: &openwire.ConnectionId{Value: user}, ClientID: user, UserName: user,
 		Password: "secret"})
 	openwireraw.Await[*openwire.Response](peer)

@@ -38,7 +38,7 @@ const bridgePermissions = "net:rwa:>,net:rwa:topic://ActiveMQ.Advisory.>,net:rwa
 
 // newAnyBrokerRun writes the script of a seed. level is an option of all brokers, or "".
 func newAnyBrokerRun(seed uint64, level string) *anyBrokerRun {
-	r := &anyBrokerRun{churn: churn{random: rand.New(rand.NewPCG(seed, 4))},
+	r := &anyBrokerRun{random: rand.New(rand.NewPCG(seed, 4)),
 		wanted: map[string][]int{}, moverAt: map[string]string{}}
 	r.add("world seed=%d", seed)
 	r.addShape(level)

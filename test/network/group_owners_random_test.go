@@ -32,7 +32,7 @@ type ownersRun struct {
 }
 
 func newOwnersRun(t *testing.T, seed uint64) *ownersRun {
-	r := &ownersRun{churn: churn{random: rand.New(rand.NewPCG(seed, 5))}, t: t,
+	r := &ownersRun{random: rand.New(rand.NewPCG(seed, 5)), t: t,
 		script: script.New(script.Options{}), brokerOf: map[string]string{},
 		closedAt: map[string]time.Duration{}}
 	r.add("world seed=%d%s", seed, r.pick("", " jitter=5ms diskJitter=5ms"))

@@ -17,7 +17,7 @@ type largeRun struct {
 }
 
 func newLargeRun(seed uint64) *largeRun {
-	r := &largeRun{churn: churn{random: rand.New(rand.NewPCG(seed, 2))}}
+	r := &largeRun{random: rand.New(rand.NewPCG(seed, 2))}
 	r.brokers = []string{"a", "b", "c"}[:1+r.random.IntN(3)]
 	r.add("world seed=%d diskJitter=%s", seed, r.pick("0s", "10ms"))
 	for _, name := range r.brokers {

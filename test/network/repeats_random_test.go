@@ -20,7 +20,7 @@ type outboxRun struct {
 }
 
 func newOutboxRun(seed uint64, window string) *outboxRun {
-	r := &outboxRun{churn: churn{random: rand.New(rand.NewPCG(seed, 1))}}
+	r := &outboxRun{random: rand.New(rand.NewPCG(seed, 1))}
 	r.brokers = []string{"a", "b", "c"}[:1+r.random.IntN(3)]
 	isAlone := len(r.brokers) == 1
 	hitsBrokers := isAlone || r.random.IntN(2) == 0
@@ -104,7 +104,7 @@ func TestAnOutboxMayRepeatAnySend(t *testing.T) {
 // restartRun returns a script in which the brokers are stopped cleanly, one at a time, while an
 // outbox sends. Its consumer is on a broker that stays.
 func restartRun(seed uint64) *outboxRun {
-	r := &outboxRun{churn: churn{random: rand.New(rand.NewPCG(seed, 3))}, isExact: true}
+	r := &outboxRun{random: rand.New(rand.NewPCG(seed, 3)), isExact: true}
 	r.brokers = []string{"a", "b", "c", "d"}[:3+r.random.IntN(2)]
 	r.addBrokers(seed, "600000")
 	r.add("sub a Q as C stays rejectsMarked")
@@ -151,7 +151,7 @@ func TestAnOutboxDoublesRowsWithoutADuplicateWindow(t *testing.T) {
 // splitterRun returns a script in which a consumer splits each row of an outbox into three parts,
 // while its connection or its only broker fails.
 func splitterRun(seed uint64, window string) string {
-	r := &outboxRun{churn: churn{random: rand.New(rand.NewPCG(seed, 2))}}
+	r := &outboxRun{random: rand.New(rand.NewPCG(seed, 2))}
 	r.brokers = []string{"a", "b", "c"}[:1+r.random.IntN(3)]
 	r.addBrokers(seed, window)
 	r.add("sub %s PARTS as C stays", r.pick(r.brokers...))

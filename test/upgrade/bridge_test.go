@@ -32,7 +32,7 @@ func startTraffic(p *pair) *traffic {
 			client.Topic("prices." + from.Name()),
 		} {
 			x.flows = append(x.flows,
-				&flow{stream: stream{name: d.PhysicalName}, destination: d, from: from, to: p.peerOf(from)})
+				&flow{name: d.PhysicalName, destination: d, from: from, to: p.peerOf(from)})
 		}
 	}
 	x.connectConsumers()

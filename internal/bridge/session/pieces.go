@@ -174,7 +174,7 @@ func (l *piecedLink) sendPiece() (bytes int) {
 	size := max(1, l.ForwardBudget()/2)
 	rest := m.Content[l.sentBytes:]
 	if len(rest) > size {
-		l.Link.Forward(&message.Piece{Header: message.Header{CommandID: m.CommandID}, Data: rest[:size]})
+		l.Link.Forward(&message.Piece{CommandID: m.CommandID, Data: rest[:size]})
 		l.sentBytes += size
 		return size
 	}

@@ -46,7 +46,7 @@ func (s *Session) watchSilence() {
 	case !mayGiveUp && s.quietTicks > probeTicks:
 		// If only the peer's direction has failed, more bytes would keep the peer's questions waiting.
 	case s.quietTicks < silentTicks:
-		s.link.Send(&message.KeepAliveInfo{Header: message.Header{ResponseRequired: true}})
+		s.link.Send(&message.KeepAliveInfo{ResponseRequired: true})
 	default:
 		s.Fail(message.Unavailable, "no data received for %v, and another route leads to its consumers",
 			silentTicks*tick)

@@ -21,7 +21,7 @@ func (c *Conn) Probe(limit time.Duration, done func(isAlive bool)) (waits bool) 
 	}
 	if c.probe == nil {
 		c.probe = &probe{}
-		c.Out.Send(&message.KeepAliveInfo{Header: message.Header{ResponseRequired: true}})
+		c.Out.Send(&message.KeepAliveInfo{ResponseRequired: true})
 		c.checkProbe(c.probe, limit/probeChecks, probeChecks)
 	}
 	c.probe.waiting = append(c.probe.waiting, done)

@@ -310,7 +310,7 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 
 func (r *Registry) newDestination(name message.Destination, id store.DestID,
 	p *policy.Entry) *Destination {
-	return &Destination{State: journal.State{ID: id, Name: name}, r: r, Policy: p,
+	return &Destination{ID: id, Name: name, r: r, Policy: p,
 		Usage: usage.New(r.Memory, p.Memory.LimitBytes), Reasons: map[message.Reason]int64{}}
 }
 

@@ -268,7 +268,7 @@ func (t *TempStore) collect(d *Destination, x store.Op, n, size int64) {
 func (t *TempStore) drop(d *Destination) {
 	if d.spilled.hasHeader {
 		t.deletes = append(t.deletes,
-			tempDelete{Op: store.Op{Kind: store.DropDestination, Dest: d.ID}, dest: d})
+			tempDelete{Kind: store.DropDestination, Dest: d.ID, dest: d})
 	}
 }
 

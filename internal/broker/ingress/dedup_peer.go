@@ -120,7 +120,7 @@ func (s *Send) RecordRelay(d *dest.Destination, m *message.Message, to []message
 		return false
 	}
 	d.Dedup.RaiseLimit(s.Peer.ID, 2*recordLimit(d, s.Peer))
-	s.in.addRecord(d, &Send{Origin: Origin{Peer: s.Peer}, Message: m, key: key, answered: true})
+	s.in.addRecord(d, &Send{Peer: s.Peer, Message: m, key: key, answered: true})
 	return true
 }
 

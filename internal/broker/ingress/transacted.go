@@ -129,7 +129,7 @@ func (in *Ingress) TransactionsExhaust() bool {
 // send it again, and resent that its client had failed over.
 func (in *Ingress) Restored(m *message.Message, before store.DestID, mayResend, resent bool) *Send {
 	s := &Send{in: in, Message: m, Name: m.Destination,
-		transacted: transacted{before: before, mayResend: mayResend, resent: resent}}
+		before: before, mayResend: mayResend, resent: resent}
 	_ = in.classify(s) // it has been accepted; if the configuration now forbids it, it goes at once
 	in.identify(s)
 	return s

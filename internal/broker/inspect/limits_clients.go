@@ -81,7 +81,7 @@ type clientReading struct {
 }
 
 func (j *judge) clientUsage() Usage {
-	r := &clientReading{Usage: Usage{Connections: map[string]ConnectionUse{}},
+	r := &clientReading{Connections: map[string]ConnectionUse{},
 		perOrigin: map[origin]int64{}, largest: map[string]origin{}, idle: map[origin]int64{}}
 	branches := r.row(BranchesLimit, "", txn.MaxBranches)
 	r.Limits[branches].Release = "complete the XA transactions; hopwire transactions lists those" +

@@ -40,7 +40,7 @@ func (j *Journal) jobList(to message.Destination) *JobList {
 		if j.jobs.lists == nil {
 			j.jobs.lists = map[message.Destination]*JobList{}
 		}
-		l = &JobList{JobTotal: store.JobTotal{Destination: to}}
+		l = &JobList{Destination: to}
 		j.jobs.lists[to] = l
 	}
 	return l

@@ -160,7 +160,7 @@ func (s *countingSub) DecideEntry(*Entry, time.Duration) message.Decision {
 }
 
 func TestAnUrgentMessageDoesNotMakeASelectorSearchTheBacklogAgain(t *testing.T) {
-	w, s := newPrioritizedWorld(), &countingSub{testSub: testSub{room: 1}}
+	w, s := newPrioritizedWorld(), &countingSub{room: 1}
 	w.q.Attach(s, Traits{})
 	for i := range 200 {
 		w.addDurable(uint8(i/20), 0)

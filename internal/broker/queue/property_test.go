@@ -62,16 +62,16 @@ func (k kinds) message(t *rapid.T) *message.Message {
 
 func (k kinds) sub(t *rapid.T) (*testSub, Traits) {
 	return &testSub{
-			step:     rapid.Uint64Range(1, 4).Draw(t, "step"),
-			delay:    time.Duration(rapid.IntRange(0, k.delay).Draw(t, "delay")) * time.Second,
-			selector: mustParse(rapid.SampledFrom(k.selectors).Draw(t, "selector")),
-			consumer: rapid.Bool().Draw(t, "consumer"),
-			room:     rapid.IntRange(0, 5).Draw(t, "room"),
-		}, Traits{Priority: rapid.IntRange(-1, 1).Draw(t, "priority"),
-			Network: rapid.Bool().Draw(t, "network"), UsesMark: rapid.Bool().Draw(t, "mark"),
-			Link: rapid.SampledFrom([]message.ConnectionID{"", "r"}).Draw(t, "route"),
-			Exclusive: Exclusive{On: rapid.IntRange(0, 2).Draw(t, "wants") == 0 && k.alone,
-				Priority: rapid.SampledFrom([]int{0, 1, takesOver}).Draw(t, "right")}}
+		step:     rapid.Uint64Range(1, 4).Draw(t, "step"),
+		delay:    time.Duration(rapid.IntRange(0, k.delay).Draw(t, "delay")) * time.Second,
+		selector: mustParse(rapid.SampledFrom(k.selectors).Draw(t, "selector")),
+		consumer: rapid.Bool().Draw(t, "consumer"),
+		room:     rapid.IntRange(0, 5).Draw(t, "room"),
+	}, Traits{Priority: rapid.IntRange(-1, 1).Draw(t, "priority"),
+		Network: rapid.Bool().Draw(t, "network"), UsesMark: rapid.Bool().Draw(t, "mark"),
+		Link: rapid.SampledFrom([]message.ConnectionID{"", "r"}).Draw(t, "route"),
+		Exclusive: Exclusive{On: rapid.IntRange(0, 2).Draw(t, "wants") == 0 && k.alone,
+			Priority: rapid.SampledFrom([]int{0, 1, takesOver}).Draw(t, "right")}}
 }
 
 // No message gets stuck, whatever sequence of operations came before.

@@ -30,7 +30,7 @@ func newReconnected() reconnected {
 }
 
 func (r reconnected) transact(how message.TransactionType, tx int64, commandID int32) {
-	cmd := &message.TransactionInfo{Header: message.Header{CommandID: commandID}, Connection: "c",
+	cmd := &message.TransactionInfo{CommandID: commandID, Connection: "c",
 		ID: message.TransactionID{Connection: "c", Value: tx}, Type: how}
 	r.CountCommand(cmd)
 	if how == message.Begin || r.open[cmd.ID] != nil { // an error would need an Outbox
@@ -39,7 +39,7 @@ func (r reconnected) transact(how message.TransactionType, tx int64, commandID i
 }
 
 func (r reconnected) keepAlive(commandID int32) {
-	r.CountCommand(&message.KeepAliveInfo{Header: message.Header{CommandID: commandID}})
+	r.CountCommand(&message.KeepAliveInfo{CommandID: commandID})
 }
 
 func TestTransactionCountsCommandsSinceItsBegin(t *testing.T) {

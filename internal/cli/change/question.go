@@ -27,7 +27,7 @@ type confirmation struct {
 }
 
 // unasked is the confirmation of a change that can be undone.
-var unasked = confirmation{ForceFlag: command.ForceFlag{Force: true}}
+var unasked = confirmation{Force: true}
 
 // cutoffs has the cutoff of each broker's count. It is empty if no question was asked.
 type cutoffs map[*target.Broker]string
@@ -105,8 +105,8 @@ func (c confirmation) count(ctx context.Context, a *target.Broker, path string, 
 	if r == nil {
 		return text, nil
 	}
-	search := allbrokers.SearchRequest{SearchRequest: operate.SearchRequest{Queue: r.Queue,
-		Selector: r.Selector, IDs: r.IDs, MessageFilter: r.MessageFilter}}
+	search := allbrokers.SearchRequest{Queue: r.Queue,
+		Selector: r.Selector, IDs: r.IDs, MessageFilter: r.MessageFilter}
 	found, err := allbrokers.Follow[struct{ Matched int64 }](ctx, a,
 		path+"?"+query.Encode()+"&"+search.Query().Encode(), nil, func(*struct{ Matched int64 }) {})
 	if err != nil {

@@ -193,8 +193,8 @@ func TestAMemberRestartsOnlyIfTheOtherVotersAreAMajority(t *testing.T) {
 
 func TestThePlanOfARestartCountsTheMessagesThatItDiscards(t *testing.T) {
 	h := runningHost(files{})
-	h.status = &status{Status: manage.Status{Destinations: []manage.Destination{
-		{Name: "queue://orders", Size: 5}, {Name: "queue://mails", Size: 301, NonPersistent: 300}}}}
+	h.status = &status{Destinations: []manage.Destination{
+		{Name: "queue://orders", Size: 5}, {Name: "queue://mails", Size: 301, NonPersistent: 300}}}
 	if got := h.discards(); got != nil {
 		t.Errorf("without a restart, the plan discards %q", got)
 	}

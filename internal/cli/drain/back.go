@@ -73,7 +73,7 @@ func (d *Drain) WhenSilent(f func(broker string)) { d.to.silent = f }
 
 // openBack logs in to ActiveMQ. The client id keeps a second drain of the same broker out.
 func (d *Drain) openBack(ctx context.Context) (err error) {
-	d.back = &back{receipt: receipt{Broker: d.from.info.ID, Queues: map[string][]string{}},
+	d.back = &back{Broker: d.from.info.ID, Queues: map[string][]string{},
 		queue: message.Destination{Kind: message.Queue, Name: receiptPrefix + d.from.info.Name}}
 	d.to.shutDown()
 	c, err := d.dialAs(ctx, d.to.login, d.back.queue.Name)

@@ -36,7 +36,7 @@ func (c *DeadLetters) listNetwork(ctx context.Context, out io.Writer, name messa
 	if err != nil {
 		return err
 	}
-	report := networkDeadLetters{Coverage: allbrokers.Coverage{Complete: true}}
+	report := networkDeadLetters{Complete: true}
 	queues := []string{name.String()}
 	searchesMany := name.IsZero() || name.IsPattern()
 	if searchesMany {

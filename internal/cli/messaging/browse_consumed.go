@@ -47,8 +47,8 @@ func withIDs(selector string, ids []string) string {
 func (m *managedBrowse) request(queue, selector string, filter operate.MessageFilter,
 ) allbrokers.SearchRequest {
 	return allbrokers.SearchRequest{OnlyLocal: !m.AllBrokers, Anywhere: m.Anywhere,
-		SearchRequest: operate.SearchRequest{Queue: queue, Selector: selector, MessageFilter: filter,
-			Consumed: m.Consumed}}
+		Queue: queue, Selector: selector, MessageFilter: filter,
+		Consumed: m.Consumed}
 }
 
 // addWhereabouts adds the lines that say what has become of a message of a queue.

@@ -44,7 +44,7 @@ type managedBrowse struct {
 
 // selection returns the flags that select the broker to ask, or false if browse acts as a client.
 func (c *Browse) selection() (_ target.Flags, isManaged bool, err error) {
-	f := target.Flags{Remote: target.Remote{User: c.User, Password: c.Password, CA: c.TrustStore}}
+	f := target.Flags{User: c.User, Password: c.Password, CA: c.TrustStore}
 	if c.Broker != nil && *c.Broker != "" && !isClientURL(*c.Broker) {
 		f.Broker = []string{*c.Broker}
 	}

@@ -144,9 +144,9 @@ func (r *Report) whyIncomplete(applications []*application) string {
 }
 
 func (r *Report) addRow(a *application, c circumstances) {
-	row := Row{Name: a.name, Skipped: a.skipped}
-	row.Confirmed = a.progress().Confirmed
-	row.LongestWaitMs = a.longestWait().Milliseconds()
+	row := Row{Name: a.name, Skipped: a.skipped,
+		Confirmed:     a.progress().Confirmed,
+		LongestWaitMs: a.longestWait().Milliseconds()}
 	var anomalies []ledger.Anomaly
 	for _, l := range a.ledgers {
 		anomalies = append(anomalies, l.Anomalies()...)

@@ -177,16 +177,16 @@ func TestInquiriesKeepTheirBytes(t *testing.T) {
 	pinned(t, "hopwire/1 ask 7 seen\nvia \"a\"\nvia \"c\"\nto \"b\"\n"+
 		`queue "orders" AAAAAAAAAAAAAAAAAAAAAA`,
 		Control{Kind: Ask, ID: 7, Seen: true, Keys: []InDoubtKey{{Destination: ordersQueue}},
-			Inquiry: Inquiry{Via: path, To: "b"}}, parse)
+			Via: path, To: "b"}, parse)
 	pinned(t, "hopwire/1 known 7 1\nvia \"a\"\nvia \"c\"",
-		Control{Kind: Known, ID: 7, Known: []bool{true}, Inquiry: Inquiry{Via: path}}, parse)
+		Control{Kind: Known, ID: 7, Known: []bool{true}, Via: path}, parse)
 	pinned(t, "hopwire/1 known 7 \nvia \"a\"",
-		Control{Kind: Known, ID: 7, Known: []bool{}, Inquiry: Inquiry{Via: path[:1]}}, parse)
+		Control{Kind: Known, ID: 7, Known: []bool{}, Via: path[:1]}, parse)
 
 	send := ClientSend{Destination: ordersQueue, ID: message.MessageID{Sequence: 3,
 		Producer: message.ProducerID{Connection: "ID:p", Session: 1, Value: 2}}}
 	pinned(t, "hopwire/1 ask 7 seen\nvia \"a\"\nto \"b\"\nasked \"b\"\nuser \"u\"\n"+
 		`sent queue "orders" "ID:p" 1 2 3`,
-		Control{Kind: Ask, ID: 7, Seen: true, Inquiry: Inquiry{Via: path[:1], To: "b", User: "u",
-			Asked: []message.BrokerID{"b"}, Sends: []ClientSend{send}}}, parse)
+		Control{Kind: Ask, ID: 7, Seen: true, Via: path[:1], To: "b", User: "u",
+			Asked: []message.BrokerID{"b"}, Sends: []ClientSend{send}}, parse)
 }

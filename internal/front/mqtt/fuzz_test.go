@@ -8,7 +8,6 @@ import (
 
 	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/front/converter"
 	"hopwire/internal/netio/session"
 	raw "hopwire/test/kit/mqttraw"
 )
@@ -35,7 +34,7 @@ func readAll(from io.Reader, v version, limit int) (frames []message.Command) {
 // checkEncodes encodes a message for a client, and reads the packet back as a client's.
 func checkEncodes(t *testing.T, m *message.Message) *message.Message {
 	t.Helper()
-	d := &delivery{Delivery: converter.Delivery{From: m.Destination, Message: m},
+	d := &delivery{From: m.Destination, Message: m,
 		to:      &subscription{peer: &peer{version: v5, packetLimit: maxPacket}},
 		options: &sessions.Subscription{}}
 	var payload []byte

@@ -31,7 +31,7 @@ func (c *connection) publish(p *publishPacket) {
 		c.client.Warn(p.refused)
 		return
 	}
-	a := &answer{reply: reply{kind: pubAck, id: p.id}}
+	a := &answer{kind: pubAck, id: p.id}
 	if p.qos == 2 {
 		if c.in.unreleased[p.id] {
 			return // a retransmission; the PUBREC for the original is still pending

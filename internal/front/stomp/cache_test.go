@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/front/converter"
 )
 
 // similarSends differ from each other in one thing that a cache could overlook.
@@ -59,7 +58,7 @@ func TestAMessageFrameDoesNotDependOnTheOneBefore(t *testing.T) {
 	for v := v10; v <= v12; v++ {
 		encode := func(e *encoder, m *message.Message) []byte {
 			return e.appendMessage(nil, &delivery{version: v, to: &subscription{},
-				Delivery: converter.Delivery{Message: m}})
+				Message: m})
 		}
 		for _, first := range messages {
 			for _, second := range messages {

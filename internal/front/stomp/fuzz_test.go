@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"hopwire/internal/front/converter"
 	"hopwire/internal/netio/session"
 )
 
@@ -64,7 +63,7 @@ func FuzzFrames(f *testing.F) {
 			for v := v10; v <= v12 && sent.message != nil && len(input) < 50_000; v++ {
 				e := encoder{end: frameEnd(false)}
 				out, _ := e.append(nil, &delivery{version: v, to: &subscription{id: "s", hasID: true},
-					Delivery: converter.Delivery{Message: sent.message}})
+					Message: sent.message})
 				got := readAll(bytes.NewReader(bytes.Replace(out, []byte("MESSAGE"), []byte("SEND"), 1)), v)
 				if len(got) != 1 || got[0].fatal && len(sent.headers) < maxHeaders-10 ||
 					!got[0].fatal && got[0].get("subscription") != "s" {

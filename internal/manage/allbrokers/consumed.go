@@ -149,7 +149,7 @@ func (n *Network) eachPlace(ctx context.Context, r SearchRequest,
 func (n *Network) searchAnywhere(ctx context.Context, r SearchRequest,
 	progress func(*SearchResult),
 ) (_ *SearchResult, err error) {
-	result := &SearchResult{Scope: Scope{Anywhere: true}}
+	result := &SearchResult{Anywhere: true}
 	result.Coverage, err = n.eachPlace(ctx, r, func(place SearchRequest) (*Coverage, error) {
 		place.Limit -= len(result.Items)
 		found, err := n.Search(ctx, place, func(sofar *SearchResult) {
@@ -175,7 +175,7 @@ func (n *Network) searchAnywhere(ctx context.Context, r SearchRequest,
 func (n *Network) exportAnywhere(ctx context.Context, r SearchRequest,
 	write func(broker string, line []byte) error,
 ) (_ *Exported, err error) {
-	result := &Exported{Scope: Scope{Anywhere: true}}
+	result := &Exported{Anywhere: true}
 	result.Coverage, err = n.eachPlace(ctx, r, func(place SearchRequest) (*Coverage, error) {
 		part, err := n.Export(ctx, place, write)
 		if err != nil {

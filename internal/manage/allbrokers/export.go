@@ -41,7 +41,7 @@ func (n *Network) Export(ctx context.Context, r SearchRequest,
 	if err != nil {
 		return nil, err
 	}
-	result := &Exported{Scope: Scope{Consumed: r.Consumed}}
+	result := &Exported{Consumed: r.Consumed}
 	repeats := newRepeats(q)
 	for _, b := range selected.among(q.holders()) {
 		share := Share{From: From{b.name}}

@@ -31,7 +31,7 @@ func (n *Network) Browse(ctx context.Context, r operate.BrowseRequest) (*Message
 	// Only by listing them does a broker find out how many messages a selector matches.
 	selects := r.Selector != "" || r.ID != ""
 	q, err := n.openFor(ctx, &SearchRequest{
-		SearchRequest: operate.SearchRequest{Queue: r.Queue, Consumed: r.Consumed}})
+		Queue: r.Queue, Consumed: r.Consumed})
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*Se
 	if len(answers) == 0 && q.refusal != nil {
 		return nil, q.refusal
 	}
-	result := &SearchResult{Coverage: q.finish(ctx), Scope: Scope{Consumed: r.Consumed}}
+	result := &SearchResult{Coverage: q.finish(ctx), Consumed: r.Consumed}
 	for _, a := range answers {
 		from, found := From{a.broker.name}, a.value
 		result.addCounts(countsOf(found))

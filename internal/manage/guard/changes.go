@@ -122,7 +122,7 @@ func (g guard) Remove(ctx context.Context, destination, cutoff string) (*manage.
 	if d := parse(destination); o != nil && d.IsQueue() && len(o.deadLetters.Sources(d)) > 0 {
 		ofOthers := context.WithValue(ctx, permitKey{}, foreign{&permit{operator: o, perms: toManage}})
 		found, err := g.Operations.Search(ofOthers,
-			operate.SearchRequest{Queue: destination, Shown: operate.Shown{Cutoff: cutoff}}, nil)
+			operate.SearchRequest{Queue: destination, Cutoff: cutoff}, nil)
 		if err != nil {
 			return nil, err
 		}

@@ -85,7 +85,7 @@ func MergeKeys(q DestinationQuery, pattern string, all []*Keys) (*MergedKeys, er
 		for i, name := range keys.Names {
 			sum := sums[name]
 			if sum == nil {
-				sum = &keySum{row: row{name: ParseListed(name)}}
+				sum = &keySum{name: ParseListed(name)}
 				sums[name] = sum
 			}
 			sumsOf[b][i] = sum

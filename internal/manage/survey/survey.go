@@ -46,9 +46,9 @@ type Surveyor struct {
 // the questions of others.
 func New(host Host, self Broker, private bool) *Surveyor {
 	return &Surveyor{host: host, self: self, private: private, turn: make(chan struct{}, 1),
-		busy: encode(&Report{Broker: self, Refused: "it gets too many questions"}),
-		exchange: exchange{links: map[*network.Channel]*link{}, gatherings: map[uint64]*gathering{},
-			seen: map[uint64]bool{}}}
+		busy:  encode(&Report{Broker: self, Refused: "it gets too many questions"}),
+		links: map[*network.Channel]*link{}, gatherings: map[uint64]*gathering{},
+		seen: map[uint64]bool{}}
 }
 
 // Self returns the broker that the Surveyor works for.

@@ -100,8 +100,8 @@ func TestNoSpansGoToACollectorThatWasNotMeant(t *testing.T) {
 
 func sampledSpan() *trace.Span {
 	return &trace.Span{TraceParent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
-		StartMs: 1000, Step: trace.Step{Kind: trace.Delivered, TimeMs: 2000, Party: "not UTF-8: \xff",
-			Dest: message.Destination{Kind: message.Queue, Name: "q"}}}
+		StartMs: 1000, Kind: trace.Delivered, TimeMs: 2000, Party: "not UTF-8: \xff",
+		Dest: message.Destination{Kind: message.Queue, Name: "q"}}
 }
 
 // run starts an exporter. stop returns when it has ended.

@@ -51,7 +51,7 @@ func TestHelloThenNeverReadsCostsLittle(t *testing.T) {
 	inBubble(t, false, guarded, func(b *fixture) {
 		f := b.hello(nil)
 		ask := f.Encode(&openwire.KeepAliveInfo{
-			BaseCommand: openwire.BaseCommand{CommandID: 1, ResponseRequired: true},
+			CommandID: 1, ResponseRequired: true,
 		})
 		most := int64(0)
 		for range 10_000 {

@@ -269,7 +269,7 @@ func TestAPingIsAnsweredWithItsNumberAndAnAnswerIsPassedOn(t *testing.T) {
 		f := b.hello(nil)
 		f.listen()
 		f.send(&openwire.KeepAliveInfo{
-			BaseCommand: openwire.BaseCommand{CommandID: 7, ResponseRequired: true},
+			CommandID: 7, ResponseRequired: true,
 		})
 		synctest.Wait()
 		ping := &message.KeepAliveInfo{}
@@ -284,7 +284,7 @@ func TestAPingIsAnsweredWithItsNumberAndAnAnswerIsPassedOn(t *testing.T) {
 			t.Errorf("heard %+v and %+v", answer, asked)
 		}
 		f.send(&openwire.KeepAliveInfo{
-			BaseCommand: openwire.BaseCommand{CommandID: asked.CommandID},
+			CommandID: asked.CommandID,
 		})
 		synctest.Wait()
 		if len(b.got) != 1 {

@@ -125,7 +125,7 @@ func sample(t testing.TB) *mem.Store {
 		dedup(store.PutDedup, "ID:gone", 1), dedup(store.DropDedup, "ID:gone", 2),
 		{Kind: store.PutProducerSeq, Dest: queueID, ID: &text(orders, 1).ID, Count: 64},
 		{Kind: store.PutProducerSeq, Dest: queueID, ID: &text(orders, 3).ID, Count: 64},
-		{Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{Due: 9000, ID: 8}, Fired: 2,
+		{Kind: store.PutJob, Job: &store.Job{Due: 9000, ID: 8, Fired: 2,
 			Kind: store.JobSeries, Message: text(orders, 7)}},
 		{Kind: store.PutRecord, Name: "retained/PRICES", Message: text(prices, 8)},
 		{Kind: store.PutRecord, Name: "mqtt/session", Value: []byte("state")},
@@ -343,7 +343,7 @@ func TestAStoreWithDataIsNotChanged(t *testing.T) {
 	for name, op := range map[string]store.Op{
 		"queue":  {Kind: store.PutHeader, Header: &store.Header{ID: 1, Destination: orders}},
 		"record": {Kind: store.PutRecord, Name: "mqtt/x"},
-		"job": {Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{ID: 1},
+		"job": {Kind: store.PutJob, Job: &store.Job{ID: 1,
 			Message: text(orders, 1)}},
 	} {
 		st := mem.New()

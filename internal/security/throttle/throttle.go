@@ -256,7 +256,7 @@ func (t *Authenticator) source(key digest, interval time.Duration) *source {
 			delete(t.sources, k)
 		}
 	}
-	t.sources[key] = &source{budget: budget{interval: interval}, attempts: map[digest]*attempt{}}
+	t.sources[key] = &source{interval: interval, attempts: map[digest]*attempt{}}
 	return t.sources[key]
 }
 
@@ -356,7 +356,7 @@ func (t *Authenticator) record(s *source, a *attempt, credentials digest) {
 func (t *Authenticator) rememberFailure(credentials digest, refund *source) {
 	f := t.recentFailure(credentials)
 	if f == nil {
-		f = &failure{budget: budget{interval: interval}, refund: refund}
+		f = &failure{interval: interval, refund: refund}
 		remember(t.failed, credentials, f)
 	}
 	if refund == nil {

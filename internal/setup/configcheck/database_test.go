@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"hopwire/internal/config"
 )
 
 func onDatabase(name, url string) *File {
@@ -15,8 +13,8 @@ func onDatabase(name, url string) *File {
 		<property name="url" value="jdbc:postgresql://%s"/></bean></dataSource>
 		</jdbcPersistenceAdapter></persistenceAdapter><transportConnectors>
 		<transportConnector uri="tcp://127.0.0.1:61616"/></transportConnectors></broker>`, name, url)
-	return Read(name+".xml", Options{Options: config.Options{
-		ReadFile: func(string) ([]byte, error) { return []byte(text), nil }}})
+	return Read(name+".xml", Options{
+		ReadFile: func(string) ([]byte, error) { return []byte(text), nil }})
 }
 
 func TestTwoFilesOnOneDatabaseAreAMasterAndItsSlave(t *testing.T) {

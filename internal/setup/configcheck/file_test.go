@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"hopwire/internal/config"
 )
 
 func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
@@ -37,13 +35,13 @@ func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
 		if !strings.Contains(inside, "<transportConnectors>") {
 			inside = listener + inside
 		}
-		f := Read("/none/a.xml", Options{Options: config.Options{
+		f := Read("/none/a.xml", Options{
 			ReadFile: func(path string) ([]byte, error) {
 				if strings.HasSuffix(path, "jetty.xml") {
 					return []byte(`<Configure id="Server" class="org.eclipse.jetty.server.Server"/>`), nil
 				}
 				return []byte(`<beans><broker persistent="false">` + inside + `</broker></beans>`), nil
-			}}})
+			}})
 		got := string(VerdictOf(f.Findings)) + ":"
 		for _, found := range f.Findings {
 			got += fmt.Sprintf(" %s: %s|", found.Level, found.Text)

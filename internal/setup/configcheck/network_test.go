@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"hopwire/internal/config"
 )
 
 const replay = `<destinationPolicy><policyMap><policyEntries><policyEntry queue=">">` +
@@ -47,12 +45,12 @@ func list(kind, queue string) string {
 func checkNetwork(t *testing.T, oneHop bool, brokers ...testBroker) *Report {
 	t.Helper()
 	texts := map[string]string{}
-	o := Options{Options: config.Options{OneHop: oneHop, ReadFile: func(path string) ([]byte, error) {
+	o := Options{OneHop: oneHop, ReadFile: func(path string) ([]byte, error) {
 		if text, ok := texts[path]; ok {
 			return []byte(text), nil
 		}
 		return nil, fs.ErrNotExist
-	}}}
+	}}
 	var files []*File
 	for i, b := range brokers {
 		if !b.noReplay {

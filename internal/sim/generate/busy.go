@@ -65,7 +65,7 @@ const busyPolicy = `
 
 // busyScript returns the script of a seed in which applications use a network with slow links.
 func busyScript(seed uint64) Script {
-	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 82))}}
+	g := &generator{Seed: seed, dice: dice{rand.New(rand.NewPCG(seed, 82))}}
 	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 20),
 		g.millis(0, 5, 20), pick(g.dice, 3, 50, 1000))
 	g.Features = pick(g.dice, 0, Duplex, Duplex)

@@ -85,7 +85,7 @@ func (g *generator) lostLinks() {
 // detourScript returns the script of a seed in which a subscription begins while the link to its
 // publisher's broker fails. The other links are slow, so a confirmation must wait for the detour.
 func detourScript(seed uint64) Script {
-	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 83))}}
+	g := &generator{Seed: seed, dice: dice{rand.New(rand.NewPCG(seed, 83))}}
 	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 20),
 		g.millis(0, 5), pick(g.dice, 3, 1000))
 	g.Features = pick(g.dice, 0, Duplex, Duplex)

@@ -11,7 +11,7 @@ import (
 
 // workersScript returns the script of a seed in which workers share one queue.
 func workersScript(seed uint64) Script {
-	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 79))}}
+	g := &generator{Seed: seed, dice: dice{rand.New(rand.NewPCG(seed, 79))}}
 	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 5, 20),
 		g.millis(0, 5, 20), pick(g.dice, 3, 50, 1000))
 	switch {

@@ -44,7 +44,7 @@ func (m *Machine) open() {
 	if !m.on || m.process != nil {
 		return
 	}
-	p := &process{env: env{m: m, began: m.uptime()}, arrivals: map[connection]time.Duration{},
+	p := &process{m: m, began: m.uptime(), arrivals: map[connection]time.Duration{},
 		packets: map[string]packetCount{}}
 	o := member.Options{Address: m.Address, Voters: m.Voters, Learners: m.Learners, Weight: m.Weight,
 		Tuning: m.g.opt.Tuning, Version: m.Version}

@@ -50,7 +50,7 @@ func (a *applier) countJob(j *store.Job, sign int64) *jobTotal {
 	to := j.Message.Destination
 	t := a.jobs.totals[to]
 	if t == nil {
-		t = &jobTotal{JobTotal: store.JobTotal{Destination: to}, name: keys.JobNameOf(to)}
+		t = &jobTotal{Destination: to, name: keys.JobNameOf(to)}
 		a.jobs.totals[to] = t
 	}
 	if !t.changed {

@@ -20,7 +20,7 @@ func TestDamagedJobsAreReportedAndARepairKeepsTheOthers(t *testing.T) {
 	var ops []store.Op
 	for i := range int64(n) {
 		ops = append(ops, store.Op{Kind: store.PutJob, Job: &store.Job{
-			JobKey:  store.JobKey{Due: n - i, ID: store.JobID(i + 1)},
+			Due: n - i, ID: store.JobID(i + 1),
 			Message: &message.Message{Destination: q, Content: bodies[i*500:][:500]}}})
 	}
 	f.apply(ops)

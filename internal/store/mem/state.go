@@ -318,7 +318,7 @@ func (s *state) putDedup(op *store.Op) error {
 	}
 	p := d.dedup[op.Peer]
 	if p == nil {
-		p = &peerDedup{PeerDedup: store.PeerDedup{Peer: op.Peer}}
+		p = &peerDedup{Peer: op.Peer}
 		d.dedup[op.Peer] = p
 	}
 	i, put := p.find(op.Dedup.N)

@@ -19,7 +19,7 @@ func TestBatchesComeBackAsTheyWere(t *testing.T) {
 	for seed := range uint64(4) {
 		want := append(storetest.Batches(seed, 40), &store.Batch{}, &store.Batch{Ops: []store.Op{
 			{Kind: store.PutMeta, Name: "empty is not nil", Value: []byte{}, NoExpiry: true},
-			{Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{Due: 3, ID: 4}, Fired: 5,
+			{Kind: store.PutJob, Job: &store.Job{Due: 3, ID: 4, Fired: 5,
 				Message: storetest.Message(rand.New(rand.NewPCG(seed, 1)), false)}}}})
 		got, err := DecodeBatches(nil, e.Encode(want))
 		if err != nil || len(got) != len(want) {

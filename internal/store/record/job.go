@@ -32,7 +32,7 @@ func DecodeJob(id store.JobID, rec []byte) (store.Job, error) {
 		return store.Job{}, ErrMalformed
 	}
 	m, err := DecodeMessage(rest, func(uint64) ([]byte, error) { return nil, ErrMalformed })
-	return store.Job{JobKey: store.JobKey{Due: int64(due), ID: id}, Kind: store.JobKind(kind),
+	return store.Job{Due: int64(due), ID: id, Kind: store.JobKind(kind),
 		Fired: int64(fired), Subscription: store.DestID(subscription), Message: m}, err
 }
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/base/advice"
 	"hopwire/internal/store/replicated/member"
 )
 
@@ -25,7 +24,7 @@ func TestOnlyAProblemThatLastsIsAWarning(t *testing.T) {
 	} {
 		out.Reset()
 		p := member.Problem{Kind: member.NoMajority,
-			Advice: advice.Advice{Text: step.text, Fix: step.fix}}
+			Text: step.text, Fix: step.fix}
 		for end := now.Add(step.lasts); now.Before(end); now = now.Add(100 * time.Millisecond) {
 			problems.note(log, p, now)
 		}

@@ -40,7 +40,7 @@ func sample() []store.Op {
 			ID: &message.MessageID{Producer: producer, Sequence: 8}},
 		{Kind: store.PutMeta, Name: "brokerId", Value: []byte("ID:sample")},
 		text(store.Op{Kind: store.PutRecord, Name: "retained/t", Message: &message.Message{}}, "kept"),
-		{Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{Due: 99, ID: 6},
+		{Kind: store.PutJob, Job: &store.Job{Due: 99, ID: 6,
 			Message: &message.Message{Destination: queue.Header.Destination, Content: []byte("later")}}}}
 }
 

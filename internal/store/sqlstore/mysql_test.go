@@ -73,7 +73,7 @@ func TestLargeValuesArriveWholeWhateverTheServersSettings(t *testing.T) {
 		op.Message = &message.Message{Content: large, Expiration: 5}
 		return op
 	}
-	job := &store.Job{JobKey: store.JobKey{ID: 1}, Message: &message.Message{Content: large}}
+	job := &store.Job{ID: 1, Message: &message.Message{Content: large}}
 	ops := []store.Op{header(1, message.Queue), body(put(1, 1, 0)), put(1, 2, 10),
 		{Kind: store.SetRedelivery, Dest: 1, Seq: 1, Count: 2},
 		header(2, message.Topic), subscription(3), body(put(2, 1, 0)), reference(3, 1, 2),

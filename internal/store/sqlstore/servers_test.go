@@ -118,7 +118,7 @@ type options struct {
 }
 
 func (db *database) options() options {
-	o := options{Options: sqlstore.Options{CreateTables: true, Holder: "a", Lease: wait.Timeout}}
+	o := options{CreateTables: true, Holder: "a", Lease: wait.Timeout}
 	if db.maria != nil {
 		o.MySQL = []*client.Config{db.maria.Config()}
 		return o

@@ -138,7 +138,7 @@ func TestNamesMayBeLongAndBinary(t *testing.T) {
 				Dedup: store.DedupRecord{N: 1}},
 			store.Op{Kind: store.PutProducerSeq, Dest: 1, Count: 64,
 				ID: &message.MessageID{Producer: producer}},
-			store.Op{Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{ID: 1},
+			store.Op{Kind: store.PutJob, Job: &store.Job{ID: 1,
 				Message: &message.Message{Destination: to}}})
 		records, err1 := store.AllRecords(b)
 		dedup, err2 := b.Dedup(1)
@@ -180,7 +180,7 @@ func TestWorkOnTheHeadOfABacklogReadsOnlyTheHead(t *testing.T) {
 			for seq := from; seq < to; seq++ {
 				ops = append(ops, put(1, seq, 0), put(2, seq, 0), reference(3, seq, 2),
 					store.Op{Kind: store.PutJob, Job: &store.Job{
-						JobKey: store.JobKey{ID: store.JobID(seq), Due: 1}, Message: &message.Message{}}})
+						ID: store.JobID(seq), Due: 1, Message: &message.Message{}}})
 			}
 			b.apply(ops...)
 		}
@@ -189,7 +189,7 @@ func TestWorkOnTheHeadOfABacklogReadsOnlyTheHead(t *testing.T) {
 			log.Header.Head = seq + 1
 			b.apply(store.Op{Kind: store.SetRedelivery, Dest: 1, Seq: seq + 1, Count: 1}, remove(1, seq),
 				remove(3, seq), log, store.Op{Kind: store.DeleteJob, Job: &store.Job{
-					JobKey: store.JobKey{ID: store.JobID(seq), Due: 1}, Message: &message.Message{}}})
+					ID: store.JobID(seq), Due: 1, Message: &message.Message{}}})
 			_, err1 := b.Page(store.PageRequest{Dest: 1, From: seq, To: 1 << 40, Count: 10})
 			_, err2 := b.Page(store.PageRequest{Dest: 3, From: seq, To: 1 << 40, Bytes: 10_000})
 			_, err3 := b.Expired(nil, 1<<60, 10)

@@ -39,7 +39,7 @@ func (m *jobModel) batch() *store.Batch {
 			j.Fired++
 		} else {
 			m.lastID++
-			j = store.Job{JobKey: store.JobKey{ID: m.lastID}, Kind: store.JobKind(m.r.IntN(3)),
+			j = store.Job{ID: m.lastID, Kind: store.JobKind(m.r.IntN(3)),
 				Subscription: store.DestID(m.r.IntN(3)), Message: Message(m.r, m.r.IntN(10) == 0)}
 			j.Message.Destination = jobDestinations[m.r.IntN(len(jobDestinations))]
 		}

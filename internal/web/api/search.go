@@ -30,9 +30,9 @@ type MessageQuery struct {
 
 func (q *MessageQuery) request(limit int) operate.SearchRequest {
 	return operate.SearchRequest{Queue: q.Queue, Selector: q.Selector, IDs: q.IDs, Limit: limit,
-		Consumed: q.Consumed, Shown: operate.Shown{Entries: q.Entries, Cutoff: q.Cutoff},
-		MessageFilter: operate.MessageFilter{Grep: q.Grep, IgnoreCase: q.IgnoreCase, Group: q.Group,
-			Origin: q.Origin, MaxSequence: q.MaxSequence}}
+		Consumed: q.Consumed, Entries: q.Entries, Cutoff: q.Cutoff,
+		Grep: q.Grep, IgnoreCase: q.IgnoreCase, Group: q.Group,
+		Origin: q.Origin, MaxSequence: q.MaxSequence}
 }
 
 type searchQuery struct {

@@ -130,7 +130,7 @@ func TestADispatchIsAcknowledgedAsByTheCodec(t *testing.T) {
 	if err := d.read(encoded(t, sent)[4:]); err != nil || string(d.body) != "the body" {
 		t.Fatalf("%q, %v", d.body, err)
 	}
-	want := encoded(t, &openwire.MessageAck{BaseCommand: openwire.BaseCommand{CommandID: 9},
+	want := encoded(t, &openwire.MessageAck{CommandID: 9,
 		Destination: sent.Destination, ConsumerID: sent.ConsumerID, AckType: openwire.AckStandard,
 		FirstMessageID: sent.Message.MessageID, LastMessageID: sent.Message.MessageID, MessageCount: 1})
 	if got := d.acknowledge([]byte{1}, 9)[1:]; !bytes.Equal(got, want) {

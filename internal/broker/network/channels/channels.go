@@ -98,9 +98,9 @@ type Config struct {
 // New creates a table without links.
 func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Config) *Table {
 	t := &Table{
-		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
-			bridges: linkCounts{}, hopwire: linkCounts{}, dynamic: linkCounts{},
-			rt: rt, journal: j},
+		directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
+		bridges: linkCounts{}, hopwire: linkCounts{}, dynamic: linkCounts{},
+		rt: rt, journal: j,
 		Clock:          newClock(rt, j),
 		peerGroups:     c.PeerGroups,
 		connectorUsers: c.ConnectorUsers,

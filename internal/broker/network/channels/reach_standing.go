@@ -140,7 +140,7 @@ func (d *Distances) onReachQuery(l *Link, body string) (valid bool) {
 	if q.Origin.Name != "" && l.Trusted && !q.IsUnproven {
 		d.t.directory.NoteFormer(q.Origin.ID, q.Origin.Name)
 	}
-	asked := &peerQuery{reachAnswer: reachAnswer{Query: q}, link: l, bytes: len(body)}
+	asked := &peerQuery{Query: q, link: l, bytes: len(body)}
 	l.reach.answeredBytes += len(body)
 	all := d.queriesAbout(q.Queue)
 	all.ofPeers = append(all.ofPeers, asked)

@@ -172,7 +172,7 @@ func (l *Link) check() {
 	}
 	switch l.quietChecks {
 	case suspectChecks: // the peer may have nothing to say while it waits for a third broker
-		l.Out.Send(&message.KeepAliveInfo{Header: message.Header{ResponseRequired: true}})
+		l.Out.Send(&message.KeepAliveInfo{ResponseRequired: true})
 	case int(MaxSilence / checkPeriod):
 		l.isSilent = true
 	}

@@ -76,14 +76,13 @@ func isGenerated(info *message.ConnectionInfo) bool {
 }
 
 func (t *Table) newHolder(c *conn.Conn, info *message.ConnectionInfo, user string) *holder {
-	return &holder{conn: c, Claim: roaming.Claim{
+	return &holder{conn: c,
 		ClientID:    keyPrefix + info.ClientID,
 		Login:       user,
 		State:       roaming.Connecting,
 		ConnectTime: t.network.NextConnectTime(0),
 		Connection: &roaming.Connection{ID: info.ID, Address: c.Remote.Address, Broker: t.rt.Name,
-			Resumes: info.FailoverReconnect, Steals: c.Remote.LinkStealing},
-	}}
+			Resumes: info.FailoverReconnect, Steals: c.Remote.LinkStealing}}
 }
 
 // Claim asks the other brokers for the client id of a login. If it returns true, it calls done in a

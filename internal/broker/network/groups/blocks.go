@@ -99,7 +99,7 @@ func (o *order) divideBacklog() {
 func (o *order) addUnknown(from, to uint64) {
 	if o.dest.Queue.MayHaveIn(from, to) {
 		oldest := o.t.clock.timeOf(int64(message.Position(from)))
-		o.addBlock(&block{Span: journal.Span{From: from, To: to, Oldest: oldest}, isUnknown: true})
+		o.addBlock(&block{From: from, To: to, Oldest: oldest, isUnknown: true})
 	}
 }
 

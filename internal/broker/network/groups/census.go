@@ -70,7 +70,7 @@ func (c *census) covers(k key, s orderTime) bool {
 
 func newCensuses() censuses {
 	return censuses{isWanted: map[key]bool{}, rechecked: map[key]bool{},
-		senders: senders{isSent: map[key]bool{}}}
+		isSent: map[key]bool{}}
 }
 
 func (o *order) ask(k key) {

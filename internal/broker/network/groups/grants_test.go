@@ -23,7 +23,7 @@ const firstGroup = wholeQueue + 1
 func newOrderWithGrants(env *setTime) *order {
 	rt := &core.Runtime{Env: env, ID: "a"}
 	links := channels.New(rt, nil, peers.New(rt, nil, nil), channels.Config{})
-	o := &order{t: &Table{Deps: Deps{Runtime: rt}, clock: newClock(links.Clock, rt.ID)}}
+	o := &order{t: &Table{Runtime: rt, clock: newClock(links.Clock, rt.ID)}}
 	o.forgetGrants()
 	o.recalledAllAt = o.t.clock.next()
 	return o

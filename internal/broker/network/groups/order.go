@@ -88,7 +88,7 @@ type group struct {
 
 func newOrder(t *Table, d *dest.Destination) *order {
 	o := &order{t: t, dest: d, subscribers: newSubscribers(), censuses: newCensuses(),
-		parties: parties{others: map[message.BrokerID]party{}}}
+		others: map[message.BrokerID]party{}}
 	for _, c := range d.Queue.Cursors() {
 		o.addSubscriber(c)
 	}

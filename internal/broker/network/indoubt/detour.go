@@ -115,7 +115,7 @@ func (x *detour) ways(queue message.Destination) (ways []*channels.Link) {
 }
 
 func (x *detour) ask(page []network.InDoubtEntry, ways []*channels.Link) {
-	question := network.Control{Seen: true, Inquiry: network.Inquiry{To: x.peer}}
+	question := network.Control{Seen: true, To: x.peer}
 	for _, e := range page {
 		question.Keys = append(question.Keys, e.Key)
 	}

@@ -165,7 +165,7 @@ func (x *Exchange) onAnswer(from *channels.Link, c network.Control) {
 func (x *Exchange) onQuestion(from *channels.Link, ask network.Control) {
 	answer := func(known []bool, seen bool) {
 		sendControl(from, network.Control{Kind: network.Known, ID: ask.ID, Known: known, Seen: seen,
-			Inquiry: network.Inquiry{Via: ask.Via}})
+			Via: ask.Via})
 	}
 	switch {
 	case !from.Trusted || ask.Via[len(ask.Via)-1] != from.Peer || !MayAsk(from, ask, access.Write):

@@ -18,7 +18,7 @@ import (
 // not asked.
 func (x *Exchange) AskAboutSends(user string, sends []network.ClientSend, haveIDs bool,
 	done func(stored []bool, certain bool)) {
-	question := network.Control{Seen: true, Inquiry: network.Inquiry{User: user, Sends: sends}}
+	question := network.Control{Seen: true, User: user, Sends: sends}
 	isCovered := func(peer message.BrokerID) bool { return haveIDs && x.hasAllIDsOf(peer) }
 	for _, peer := range x.neighbours() {
 		if isCovered(peer) { // its copy of the ids takes the place of its answer

@@ -55,7 +55,7 @@ func (n *subscription) awaitBarrier(replyTo message.Destination) bool {
 		b := &in.barrier
 		if b.asked == b.read {
 			b.asked, b.timer = p.dests.TempGeneration(), p.rt.After(barrierTimeout, in.barrierTimedOut)
-			in.conn.Out.Send(&message.KeepAliveInfo{Header: message.Header{ResponseRequired: true}})
+			in.conn.Out.Send(&message.KeepAliveInfo{ResponseRequired: true})
 		}
 		if b.timer != nil {
 			b.waiting = append(b.waiting, n)

@@ -185,7 +185,7 @@ func (t *Devices) newClaim(c *conn.Conn, r Request) *claim {
 	// This broker has made up the id, and no session will keep it, so no other broker can have it.
 	anonymous := c.ClientID == string(c.ID) && r.Expiry == 0
 	x := &claim{
-		Claim:  roaming.Claim{ClientID: c.ClientID, Login: c.Principal.User, State: roaming.Connecting},
+		ClientID: c.ClientID, Login: c.Principal.User, State: roaming.Connecting,
 		conn:   c,
 		pinned: !c.Remote.LinkStealing || anonymous,
 	}

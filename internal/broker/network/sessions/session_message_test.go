@@ -11,10 +11,10 @@ func TestTheRecordsOfAMovingSessionKeepTheirForm(t *testing.T) {
 		`{"clientId":"d","expiry":60}`: &header{ClientID: "d", Expiry: 60},
 		`{"clientId":"d","expiry":60,"login":"u","stamp":5,"born":1,"native":true,"pinned":true,` +
 			`"apartUntil":9,"merged":4,"sources":[{"broker":"a","stamp":4},{"broker":"b"}],` +
-			`"follows":6,"taken":true}`: &header{ClientID: "d", Expiry: 60, lineage: lineage{Login: "u",
+			`"follows":6,"taken":true}`: &header{ClientID: "d", Expiry: 60, Login: "u",
 			ConnectTime: 5, Born: 1, Native: true, Pinned: true, ApartUntil: 9, Merged: 4,
 			Sources: []source{{Broker: "a", ConnectTime: 4}, {Broker: "b", ConnectTime: 0}},
-			Follows: 6, Taken: true}},
+			Follows: 6, Taken: true},
 		`{"filter":"f","qos":1,"topic":"f","durable":"n",` +
 			`"parts":[{"name":"p","stamp":4}]}`: &Subscription{
 			Filter: "f", QoS: 1, Topic: "f", Durable: "n", Parts: []part{{Name: "p", ConnectTime: 4}}},

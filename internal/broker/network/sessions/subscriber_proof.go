@@ -68,10 +68,10 @@ func (h *header) claimedNamesake() *roaming.Namesake {
 // recordExisting gives a session the record of a subscription that has begun without one.
 func (s *subscriber) recordExisting(d *dest.Durable) {
 	t, h := s.t, &s.header
-	r := &failoverRecord{Namesake: roaming.Namesake{User: d.OwnerName(), HasNoUser: d.Owner() == nil,
+	r := &failoverRecord{User: d.OwnerName(), HasNoUser: d.Owner() == nil,
 		Topic:      d.Dest.Name.Name,
 		Definition: definitionOf(subscriptionOf(d.ConsumerInfo())),
-		Began:      t.network.ConnectTimeAfter(0), Used: t.network.NextConnectTime(0)}}
+		Began:      t.network.ConnectTimeAfter(0), Used: t.network.NextConnectTime(0)}
 	if began, isKnown := d.Began(); isKnown {
 		r.Began = t.network.ConnectTimeAt(began)
 	}
@@ -160,7 +160,7 @@ func (s *subscriber) continuesFor(cl *claim) bool {
 func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 	h := &s.header
 	isNewLogin := h.Login != cl.Login
-	r := &failoverRecord{Namesake: roaming.Namesake{Began: cl.Namesake.Began}}
+	r := &failoverRecord{Began: cl.Namesake.Began}
 	if s.continuesFor(cl) {
 		r = h.Failover
 	}

@@ -248,7 +248,7 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	if s == nil && d != nil {
 		s = asSubscriber(t.adoptDurable(d))
 	}
-	cl := &claim{Claim: roaming.Claim{ClientID: id, State: roaming.Connecting}, conn: c}
+	cl := &claim{ClientID: id, State: roaming.Connecting, conn: c}
 	cl.User = c.Permissions.User()
 	if wanted != nil {
 		cl.wanted = subscriptionOf(wanted)

@@ -32,7 +32,7 @@ func TestInvalidRoutesAreRefusedBeforeTheyHaveAnEffect(t *testing.T) {
 	routesOf := func(topic, route string) string {
 		return `{"group":"$share/g/t","topic":"` + topic + `","routes":[` + route + `]}`
 	}
-	table := &Table{Deps: Deps{Runtime: &core.Runtime{ID: "a"}}}
+	table := &Table{Runtime: &core.Runtime{ID: "a"}}
 	withSelector := func(group string) string {
 		return `{"group":"` + group + `","topic":"t","selector":"x = 1","routes":[{"path":["b"]}]}`
 	}

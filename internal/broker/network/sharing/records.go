@@ -70,8 +70,8 @@ func (g *group) eraseBorrower(p *borrower) {
 
 // setRoutes replaces the member routes of a link.
 func (g *group) setRoutes(l *link, routes []route) {
-	now := &memberRoutes{link: l, record: record{Version: recordVersion, Peer: l.Peer,
-		PeerName: l.PeerName, Connector: l.Terms.Connector, Dialled: l.Dialled, Routes: routes}}
+	now := &memberRoutes{link: l, Version: recordVersion, Peer: l.Peer,
+		PeerName: l.PeerName, Connector: l.Terms.Connector, Dialled: l.Dialled, Routes: routes}
 	sameConnector := func(mr *memberRoutes) bool {
 		return mr.Connector == now.Connector && mr.Dialled == now.Dialled
 	}

@@ -36,7 +36,7 @@ func (t *Table) CheckOwner(d *dest.Destination, s *network.Subscription) {
 	if input, ok := c.Out.(inputWatcher); ok && leadsToOwner(s, d.Name) && t.isTrusted(s) {
 		t.checked[c] = true
 		heard := input.WatchInput()
-		c.Out.Send(&message.KeepAliveInfo{Header: message.Header{ResponseRequired: true}})
+		c.Out.Send(&message.KeepAliveInfo{ResponseRequired: true})
 		t.awaitInput(c, heard, ownerChecks)
 	}
 }

@@ -125,7 +125,7 @@ func (s *Scheduler) startSeries(job *store.Job, due int64) {
 	}
 	m := job.Message.Clone()
 	_ = removeProperties(m, numberProperty) // the series has an id of its own
-	s.add(store.Job{JobKey: store.JobKey{Due: due}, Kind: store.JobSeries, Message: m})
+	s.add(store.Job{Due: due, Kind: store.JobSeries, Message: m})
 }
 
 // messageOf returns the message that a job delivers now.

@@ -101,13 +101,13 @@ func (s *Scheduler) Schedule(m *message.Message) int64 {
 	_ = removeProperties(m, numberProperty) // only an import may set it
 	due := when.first(s.host.Wall(), s.cfg.Zone)
 	if !m.Destination.IsComposite() {
-		s.add(store.Job{JobKey: store.JobKey{Due: due}, Message: m})
+		s.add(store.Job{Due: due, Message: m})
 		return due
 	}
 	for _, to := range m.Destination.Split() {
 		own := m.Clone()
 		own.Destination, own.OriginalDestination = to, cmp.Or(m.OriginalDestination, m.Destination)
-		s.add(store.Job{JobKey: store.JobKey{Due: due}, Message: own})
+		s.add(store.Job{Due: due, Message: own})
 	}
 	return due
 }
@@ -124,7 +124,7 @@ func (s *Scheduler) Redeliver(m *message.Message, from *dest.Destination,
 		Value: delay.Milliseconds()}); err != nil {
 		return err
 	}
-	job := store.Job{JobKey: store.JobKey{Due: s.host.Wall() + delay.Milliseconds()},
+	job := store.Job{Due: s.host.Wall() + delay.Milliseconds(),
 		Kind: store.JobRedelivery, Message: m}
 	if from.Durable != nil {
 		job.Subscription = from.ID

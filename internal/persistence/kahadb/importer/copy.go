@@ -51,7 +51,7 @@ type ackKey struct {
 // with the number of messages so far.
 func Copy(ctx context.Context, content *kahadb.Content, to Target, now int64,
 	progress func(done int64)) (*Report, error) {
-	c := &copier{writer: writer{target: to}, content: content, now: now, progress: progress,
+	c := &copier{target: to, content: content, now: now, progress: progress,
 		report: &Report{Warnings: slices.Clone(content.Warnings)},
 		lists:  map[message.Destination]*list{}, subscriptions: map[subscriptionKey]*subscription{},
 		preparedAcks: map[ackKey]*store.AckRef{}}
@@ -301,7 +301,7 @@ func (c *copier) copyJobs(ctx context.Context) error {
 			own := m.Clone()
 			c.adopt(own)
 			own.Destination = to
-			stored := &store.Job{JobKey: store.JobKey{Due: max(job.Due, 0), ID: store.JobID(c.sequence)},
+			stored := &store.Job{Due: max(job.Due, 0), ID: store.JobID(c.sequence),
 				Kind: kind, Fired: job.Fired, Message: own}
 			c.add(store.Op{Kind: store.PutJob, Job: stored}, own.Size())
 			counts[to]++

@@ -130,7 +130,7 @@ func TestALedgerOfAnOlderVersionIsRead(t *testing.T) {
 		n.durable["MANIFEST-000001"], n.durable["000002.log"] = extent{size: 10}, extent{size: 100}
 		return true
 	})
-	last := (&tailRecord{num: 2, extent: extent{size: 250}}).append(nil)[:oldTailSize]
+	last := (&tailRecord{num: 2, size: 250}).append(nil)[:oldTailSize]
 	binary.BigEndian.PutUint32(last, crc32.Checksum(last[4:], castagnoli))
 	last = append(last, make([]byte, tailSize-oldTailSize)...)
 	if _, err := k.f.WriteAt(last, tailOffset); err != nil {

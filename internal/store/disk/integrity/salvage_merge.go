@@ -161,7 +161,7 @@ func (m *merger) add(t Table, rank int) error {
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
 	}
-	s := &source{rank: rank, entry: entry{key: t.Lo, seq: 1 << 63}, close: func() {}}
+	s := &source{rank: rank, key: t.Lo, seq: 1 << 63, close: func() {}}
 	s.next = func() (entry, bool, error) {
 		r, err := m.open(t)
 		if err != nil {

@@ -112,17 +112,17 @@ const currentTicks = 2
 func (m *Member) ownReport() report {
 	r := report{ID: m.id, Index: m.reader.State.Index, Weight: m.opts.Weight, Version: m.opts.Version,
 		Full: m.host.Space().Full, Damaged: m.opts.Damage != nil, Leads: m.leased(),
-		Master: m.master && m.leased(), Leaving: m.deposed != nil}
-	r.TakesRelayed = m.opts.TakesRelayed
-	r.Starting = m.starting()
-	r.Unheard = m.unheard()
-	r.workReport = m.work.summary
-	r.Probes = true
-	r.SlowWriteMs = m.disk.meter.Slow(m.env.Mono()).Milliseconds()
-	r.Readiness = m.host.Readiness()
-	r.Differs = m.difference.lasting(m.env.Mono())
-	r.Survey = m.ownSurvey()
-	r.Successor = m.successorAddress()
+		Master: m.master && m.leased(), Leaving: m.deposed != nil,
+		TakesRelayed: m.opts.TakesRelayed,
+		Starting:     m.starting(),
+		Unheard:      m.unheard(),
+		workReport:   m.work.summary,
+		Probes:       true,
+		SlowWriteMs:  m.disk.meter.Slow(m.env.Mono()).Milliseconds(),
+		Readiness:    m.host.Readiness(),
+		Differs:      m.difference.lasting(m.env.Mono()),
+		Survey:       m.ownSurvey(),
+		Successor:    m.successorAddress()}
 	if behind, known := m.behind(m.opts.Address); known {
 		if behind < currentTicks*m.opts.Tuning.Tick {
 			behind = 0

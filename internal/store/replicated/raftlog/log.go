@@ -71,7 +71,7 @@ func Open(s Store) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{store: s, state: state{head: 1, next: 1}}
+	l := &Log{store: s, head: 1, next: 1}
 	if rec != nil {
 		if l.state, err = decodeState(rec); err != nil {
 			return nil, err
