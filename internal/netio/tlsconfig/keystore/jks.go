@@ -2,6 +2,8 @@ package keystore
 
 import (
 	"bytes"
+	"crypto/sha1"
+	"slices"
 	"strings"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
@@ -10,12 +12,18 @@ import (
 // parseJKS reads Java's own format. As in Java, the checksum is not verified without a password.
 func parseJKS(data []byte, password string) (*store, error) {
 	file := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
-	switch err := file.Load(bytes.NewReader(data), latin1(password)); {
+	rest := bytes.NewReader(data)
+	switch err := file.Load(rest, latin1(password)); {
 	case err == nil:
 	case !strings.Contains(err.Error(), "invalid digest"): // the library has no value for that error
 		return nil, errDamaged
 	case password != "":
 		return nil, errPassword
+	default: // the library loads nothing from a file whose checksum is wrong
+		content := data[:len(data)-rest.Len()-sha1.Size]
+		if file.Load(bytes.NewReader(withoutPassword(content)), nil) != nil {
+			return nil, errDamaged
+		}
 	}
 	s := &store{empty: len(file.Aliases()) == 0}
 	for _, alias := range file.Aliases() {
@@ -40,6 +48,13 @@ func parseJKS(data []byte, password string) (*store, error) {
 		s.entries = append(s.entries, entry)
 	}
 	return s, nil
+}
+
+// withoutPassword ends the content of a key store with the checksum that an empty password gives.
+// The format hashes the password, a fixed text and the content.
+func withoutPassword(content []byte) []byte {
+	sum := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), content))
+	return slices.Concat(content, sum[:])
 }
 
 // latin1 returns one byte for each character, which the library widens to Java's char.
