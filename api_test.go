@@ -69,8 +69,8 @@ func TestThePublicAPINamesNoInternalType(t *testing.T) {
 	}
 	for _, f := range sources(t, "internal/manage") {
 		for name, o := range f.Scope.Objects {
-			if o.Kind == ast.Typ && ast.IsExported(name) && name != "Subject" && name != "Presence" &&
-				!aliases[name] {
+			isForViews := name == "Subject" || name == "Presence" || name == "OperatorLimits"
+			if o.Kind == ast.Typ && ast.IsExported(name) && !isForViews && !aliases[name] {
 				t.Errorf("manage.%s has no name in the public package", name)
 			}
 		}

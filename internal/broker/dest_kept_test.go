@@ -184,7 +184,9 @@ func TestATransactionKeepsItsMessagesOnlyIfItCommits(t *testing.T) {
 		tx := g.begin("g", int64(n+1))
 		g.ack(c, queueQ, g.delivered[0], message.StandardAck, tx)
 		h.wantConsumed(queueQ, "")
-		g.finish(tx, step.how)
+		if e := g.finish(tx, step.how); e != nil {
+			t.Fatal(e)
+		}
 		h.crashAndKeep().wantConsumed(queueQ, step.want)
 	}
 }

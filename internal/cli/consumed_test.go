@@ -50,7 +50,8 @@ func (k keeper) ask(status int, want, path, body string) {
 	r := must.Get(http.NewRequestWithContext(t.Context(), method, "http://"+k.http+path,
 		strings.NewReader(body)))(t)
 	r.Header.Set("Content-Type", "application/json")
-	response := must.Get(http.DefaultClient.Do(r))(t)
+	response, err := http.DefaultClient.Do(r)
+	must.OK(t, err)
 	defer response.Body.Close()
 	got := string(must.Get(io.ReadAll(response.Body))(t))
 	if response.StatusCode != status || !strings.Contains(got, want) {

@@ -161,7 +161,7 @@ var notRunningOut = map[string][]string{
 	"it is a rate or the size of a step": {"rateLimit", "maxBytesPerSecond", "maxBrowsePageSize",
 		"maxPurgedDestinationsPerSweep"},
 	"the oldest entries make room, as intended": {"maxProducersToAudit", "maxQueueAuditDepth",
-		"maximumSize", "constantPendingMessageLimitStrategy.limit"},
+		"maximumSize", "keepConsumedLimit", "constantPendingMessageLimitStrategy.limit"},
 	"it starts work, and blocks nobody": {"cursorMemoryHighWaterMark",
 		"evictExpiredMessagesHighWatermark"},
 }

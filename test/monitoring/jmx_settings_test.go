@@ -56,7 +56,8 @@ func TestTheJMXPortHasActiveMQsSettings(t *testing.T) {
 		"TLS for the registry": func(t *testing.T, o operator) {
 			s := withTLS(t, "registry.ssl", tool)
 			o.expect("requires TLS, also for its registry", "connect", s.jmx)
-			o.expect(done, "connect-tls", s.jmx)
+			// Java also compares the registry's certificate with the name in the URL.
+			o.expect(done, "connect-tls", strings.Replace(s.jmx, "127.0.0.1", "localhost", 1))
 		},
 		"client certificates": func(t *testing.T, o operator) {
 			o.expect(done, "connect", withTLS(t, "ssl.need.client.auth", tool).jmx)

@@ -117,12 +117,12 @@ func ParseMessageID(text string) MessageID {
 }
 
 func cutNumber(s string) (rest string, n int64, ok bool) {
-	i := strings.LastIndexByte(s, ':')
-	if i < 0 {
+	rest, number, found := strings.CutLast(s, ":")
+	if !found {
 		return s, 0, false
 	}
-	n, err := strconv.ParseInt(s[i+1:], 10, 64)
-	return s[:i], n, err == nil
+	n, err := strconv.ParseInt(number, 10, 64)
+	return rest, n, err == nil
 }
 
 func triple(c ConnectionID, a, b int64) string {

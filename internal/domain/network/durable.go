@@ -86,12 +86,12 @@ type BridgeClientID struct {
 func ParseBridgeClientID(k DurableKey, topic message.Destination) (id BridgeClientID, ok bool) {
 	id.Broker = strings.TrimSuffix(strings.TrimPrefix(k.Name, DurablePrefix), "_"+topic.Name)
 	rest, ok := strings.CutSuffix(k.ClientID, id.Broker)
-	i := strings.LastIndex(rest, "inbound")
-	if !ok || i < 0 || !k.IsProxy() {
+	head, tail, isInbound := strings.CutLast(rest, "inbound")
+	if !ok || !isInbound || !k.IsProxy() {
 		return id, false
 	}
-	id.Token, _, _ = strings.Cut(rest[i+len("inbound"):], "duplex")
-	id.Head, ok = strings.CutSuffix(rest[:i], id.Token)
+	id.Token, _, _ = strings.Cut(tail, "duplex")
+	id.Head, ok = strings.CutSuffix(head, id.Token)
 	return id, ok
 }
 

@@ -7,6 +7,7 @@ func JMXOptions(port int) []string {
 	const agent = "-Dcom.sun.management.jmxremote."
 	return []string{fmt.Sprint(agent, "port=", port), fmt.Sprint(agent, "rmi.port=", port),
 		agent + "host=127.0.0.1", agent + "authenticate=false", agent + "ssl=false",
+		agent + "serial.filter.pattern=*", // by default, Java 25 refuses a ConcurrentHashMap
 		"-Djava.rmi.server.hostname=127.0.0.1"}
 }
 
