@@ -235,7 +235,8 @@ func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool
 		return false
 	}
 	for _, l := range t.directory.byClientID[c.ClientID] {
-		isAway := t.directory.isAbsent(l.peer) && t.network.IsKnown(l.peer)
+		// If only the direct link is down, the claim may come from that neighbour by another path.
+		isAway := l.peer != from.Broker() && t.directory.isAbsent(l.peer) && t.network.IsKnown(l.peer)
 		if isAway && !l.Left && l.Topic == c.Namesake.Topic {
 			return true
 		}
