@@ -27,6 +27,9 @@ import (
 //     writes. Repair must put tables and logs in order without the manifest.
 //   - An ingested table cannot refer to a blob file, so a damaged body would stall compactions.
 //
+// Files of our own for bodies would have the same risks, and need a second sync for each send. That
+// doubles a waiting sender's rate only for bodies of about a megabyte or more.
+//
 // Pebble can rewrite a single blob file that is partly garbage. That is switched off, because in
 // version 2.1 it panics after a read error. The store has compactions do it instead (rewriteBlobs).
 
