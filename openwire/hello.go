@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"hopwire/openwire/primitive"
@@ -116,7 +117,7 @@ func DecodeHello(frame []byte) (*WireFormatInfo, error) {
 		return nil, &ProtocolError{Reason: "the first frame is " + name +
 			", a peer must begin with a WireFormatInfo"}
 	}
-	x, err := NewDecoder(Format{Version: 1}).Decode(frame)
+	x, err := decodeFirstFrame(frame)
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +130,18 @@ func DecodeHello(frame []byte) (*WireFormatInfo, error) {
 		return nil, err
 	}
 	return hello, nil
+}
+
+// helloDecoders spares each connection a second Decoder, which it would need only for its hello.
+var helloDecoders = sync.Pool{New: func() any { return new(Decoder) }}
+
+func decodeFirstFrame(frame []byte) (DataStructure, error) {
+	d := helloDecoders.Get().(*Decoder)
+	*d = *NewDecoder(Format{Version: 1})
+	x, err := d.Decode(frame)
+	*d = Decoder{} // the next connection must see nothing of this one
+	helloDecoders.Put(d)
+	return x, err
 }
 
 // Options decodes the options; an error is a *ProtocolError that names the option.

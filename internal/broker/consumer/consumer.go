@@ -38,16 +38,20 @@ type Consumer struct {
 	selector *selector.Selector
 	members  []message.Destination // info.Destination, split if it is a composite
 	scope    []message.Destination // its wildcards, restricted to what its user may read
-	mixed    bool                  // members has queues and topics
-	closed   bool
-	resumes  bool // the consumer has resumed an existing durable subscription
+
+	// The flags share one word, which keeps a Consumer within an allocation of 1 KiB.
+	mixed      bool // members has queues and topics
+	closed     bool
+	resumes    bool // the consumer has resumed an existing durable subscription
+	rollsBack  bool // the consumer has rolled back a transaction at least once
+	tempWatch  bool // the consumer is a client's list of temporary destinations
+	unanswered bool // the response to its ConsumerInfo is still to be sent
 
 	window     *inflight.Window
 	furthest   settled // the latest delivery that has left the window for good
 	milestones milestones
 
 	lastTopicReturn int64 // finished.Total() when the client last gave back a topic message
-	rollsBack       bool  // the consumer has rolled back a transaction at least once
 
 	cursors   []cursor
 	waking    wakeRound
@@ -70,8 +74,6 @@ type Consumer struct {
 	startSequence  int64             // the broker sequence when it was opened
 	recovered      *audit.Producers  // the messages that it got as a retroactive consumer
 	pagedOut       *pagedOutRetained // nil unless retained messages are still to be read for it
-	tempWatch      bool              // the consumer is a client's list of temporary destinations
-	unanswered     bool              // the response to its ConsumerInfo is still to be sent
 
 	slow              slowState
 	speed             speed
