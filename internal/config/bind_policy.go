@@ -223,7 +223,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 		e.NetworkPullWait = cmp.Or(n.millis("networkPullWait"), policy.NoPullWait)
 	}
 	e.PreferLocalConsumers = n.bool("preferLocalConsumers")
-	e.Headers = headerRules(n.one("messageInterceptorStrategy"))
+	e.Headers = b.headerRules(n.one("messageInterceptorStrategy"))
 }
 
 func dispatchPolicy(n *bean) policy.DispatchPolicy {
@@ -437,15 +437,20 @@ func (b *builder) groups(n *bean) policy.Groups {
 	return g
 }
 
-func headerRules(n *bean) []policy.HeaderRule {
+func (b *builder) headerRules(n *bean) []policy.HeaderRule {
 	if n == nil {
 		return nil
 	}
 	if n.el.Name == "chainMessageInterceptorStrategy" {
 		var out []policy.HeaderRule
-		chain := slices.Concat(n.many("messageStrategies"), n.many("messageInterceptorStrategies"))
-		for _, inner := range chain {
-			out = append(out, headerRules(inner)...)
+		misnamed := n.many("messageInterceptorStrategies")
+		if len(misnamed) > 0 {
+			b.Caution(n.pos, "<messageInterceptorStrategies> is not ActiveMQ's name for the list").
+				So("ActiveMQ refuses the file, and the next release of Hopwire will too").
+				Fix("write <messageStrategies>")
+		}
+		for _, inner := range slices.Concat(n.many("messageStrategies"), misnamed) {
+			out = append(out, b.headerRules(inner)...)
 		}
 		return out
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"testing"
 
 	"hopwire/test/kit/must"
@@ -15,6 +16,12 @@ func TestAChainOfInterceptorsHasActiveMQsChildAndOurOlderOne(t *testing.T) {
 			</policyEntry></defaultEntry></policyMap></destinationPolicy>`, Options{Compat: 6}))(t)
 		if rules := c.Broker().Policy.Default.Headers; len(rules) != 1 || !rules[0].ForceExpiration {
 			t.Errorf("<%s>: rules = %+v, want one that forces the expiration", child, rules)
+		}
+		hasAdvice := slices.ContainsFunc(c.Notices, func(n Notice) bool {
+			return n.StrictOnly && n.Fix == "write <messageStrategies>"
+		})
+		if hasAdvice != (child != "messageStrategies") {
+			t.Errorf("<%s>: notices = %+v, want advice only for the older name", child, c.Notices)
 		}
 	}
 }

@@ -95,7 +95,9 @@ type Config struct {
 	JMX         JMX
 	// JolokiaPolicy is the path of jolokia-access.xml, which need not exist.
 	JolokiaPolicy string
-	Notices       []Notice // in file order
+	// UsesRareEncoding is as in spring.Document.
+	UsesRareEncoding bool
+	Notices          []Notice // in file order
 	// GuessedBase is set if the file uses ${activemq.base} and its value was guessed from a directory
 	// that is not called conf.
 	GuessedBase string
@@ -366,6 +368,7 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 		b.addOtherKahaDBs(&c.Broker().Persistence)
 		c.JMX = b.jmx(c.Broker())
 		c.JolokiaPolicy = b.jolokiaPolicy()
+		c.UsesRareEncoding = doc.UsesRareEncoding
 	}
 	b.reportJava()
 	b.warnNewer()

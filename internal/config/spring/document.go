@@ -33,6 +33,9 @@ type Document struct {
 	// Beans are the top-level elements in file order, with those of imports and nested <beans> in
 	// their place. The only imports among them are those of the web console and of Camel.
 	Beans []*Node
+	// UsesRareEncoding is set if a bean's fileEncoding is not UTF-8, and gives a property file
+	// another text than ISO 8859-1 would.
+	UsesRareEncoding bool
 
 	env       Environment
 	log       *finding.Log

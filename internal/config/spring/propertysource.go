@@ -164,6 +164,9 @@ func (s source) decode(path string, data []byte, to map[string]string) error {
 	if strings.HasSuffix(path, ".xml") && strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return decodeXML(path, data, to)
 	}
+	if charset.Canonical(s.encoding) != charset.UTF8 && text != charset.File(data, charset.Latin1) {
+		s.doc.UsesRareEncoding = true
+	}
 	file := properties.Parse(text)
 	for _, name := range file.Repeated {
 		s.doc.repeated[name] = path

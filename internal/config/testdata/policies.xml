@@ -22,8 +22,8 @@
             <fixedCountSubscriptionRecoveryPolicy maximumSize="3"/></wrapped></retainedMessageSubscriptionRecoveryPolicy></subscriptionRecoveryPolicy>
           <messageEvictionStrategy><uniquePropertyMessageEvictionStrategy propertyName="k"/></messageEvictionStrategy>
           <pendingMessageLimitStrategy><prefetchRatePendingMessageLimitStrategy multiplier="2.5"/></pendingMessageLimitStrategy>
-          <messageInterceptorStrategy><chainMessageInterceptorStrategy><messageInterceptorStrategies>
-            <headerMessageInterceptorStrategy forceDeliveryMode="true"/></messageInterceptorStrategies></chainMessageInterceptorStrategy></messageInterceptorStrategy>
+          <messageInterceptorStrategy><chainMessageInterceptorStrategy><messageStrategies>
+            <headerMessageInterceptorStrategy forceDeliveryMode="true"/></messageStrategies></chainMessageInterceptorStrategy></messageInterceptorStrategy>
         </policyEntry>
         <policyEntry tempQueue="true"/>
       </policyEntries>

@@ -1,6 +1,7 @@
 package configcheck
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -17,15 +18,24 @@ var defaults = []struct {
 }{
 	{[]string{
 		"A user of the HTTP or JMX port who is no administrator sees only the messages that the",
-		"authorizationPlugin lets the user's roles read. Give such users their teams' groups as roles."},
+		"authorizationPlugin lets the user's roles read. Give such users their teams' groups as roles,",
+		"and the role fileserver if they download blobs. Give Prometheus the role hopwire-monitor."},
 		func(c *config.Config, b *config.Broker) bool {
-			return b.Authorization != nil && c.Web != nil && c.Web.HasLogin()
+			// Flags and variables can open both ports, so a file without a web server counts too.
+			return b.Authorization != nil && (c.Web == nil || c.Web.HasLogin())
 		}},
 	{[]string{
-		"The HTTP port has no users, so it shows messages and makes changes only with one of the",
+		"An HTTP or JMX port without users shows messages and makes changes only with one of the",
 		"broker's own logins. Give your scripts such a login, or start with --http-users FILE."},
 		func(c *config.Config, b *config.Broker) bool {
-			return b.DemandsLogins() && c.Web != nil && !c.Web.HasLogin()
+			return b.DemandsLogins() && (c.Web == nil || !c.Web.HasLogin())
+		}},
+	{[]string{
+		"Jolokia obeys <commands>, <allow> and <deny> of your jolokia-access.xml.",
+		"If that file forbids what your scripts do, change it."},
+		func(c *config.Config, _ *config.Broker) bool {
+			_, err := os.Stat(c.JolokiaPolicy)
+			return err == nil
 		}},
 	{[]string{
 		"A message from another broker gets its bridge's user as JMSXUserID, unless that user may read",
@@ -56,8 +66,7 @@ var defaults = []struct {
 		}},
 	{[]string{
 		"Messages in doubt wait for a Hopwire peer without a time limit, unless you set inDoubtTimeout.",
-		"After a start, sends to topics wait up to 5 s for the known peers. Run hopwire retire NAME",
-		"for a broker that is gone for good."},
+		"Run hopwire retire NAME for a broker that is gone for good."},
 		func(_ *config.Config, b *config.Broker) bool {
 			hasNoTimeout := func(c *config.Network) bool { return c.InDoubtTimeout == 0 }
 			return slices.ContainsFunc(b.Networks, hasNoTimeout)
@@ -65,7 +74,8 @@ var defaults = []struct {
 	{[]string{
 		"Between Hopwire brokers, a virtual topic's queue collects messages on each broker, even while",
 		"nobody reads it; delete unused ones. A durable subscriber that changes its broker gets its",
-		"backlog, perhaps with flagged repeats, so allow one redelivery."},
+		"backlog, perhaps with flagged repeats, so allow one redelivery. After a start, sends to topics",
+		"wait up to 5 s for the known peers, so retire a peer that is gone for good."},
 		func(_ *config.Config, b *config.Broker) bool {
 			return len(b.Networks) > 0 && !b.RoamingClients
 		}},
@@ -76,6 +86,14 @@ var defaults = []struct {
 			hasLease := anyPolicy(b, func(e *policy.Entry) bool { return e.NetworkGroupLease != 0 })
 			return len(b.Networks) > 0 && !b.RoamingClients && !hasLease
 		}},
+	{[]string{
+		"A durable subscriber whose user may no longer read a topic does not get that topic's backlog.",
+		"Let subscribers empty their backlog before you withdraw a permission."},
+		func(_ *config.Config, b *config.Broker) bool { return b.Authorization != nil }},
+	{[]string{
+		"A property file has characters outside ASCII, which are read in its bean's fileEncoding, as in",
+		"ActiveMQ. If your passwords or names rely on reading it as ISO 8859-1, remove fileEncoding."},
+		func(c *config.Config, _ *config.Broker) bool { return c.UsesRareEncoding }},
 }
 
 // noteDefaults adds a note for each of the defaults that concerns some of the brokers.
