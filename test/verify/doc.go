@@ -3,5 +3,6 @@
 // own whose power can be cut. A plain run applies each fault once, and make soak goes on with
 // random ones.
 //
-// Other tests plant each kind of anomaly, and run the command on ActiveMQ and with permissions.
+// Other tests upgrade a mesh and a replicated group from the last release, plant each kind of
+// anomaly, and run the command on ActiveMQ and with permissions.
 package verify

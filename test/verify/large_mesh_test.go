@@ -3,8 +3,6 @@ package verify
 import (
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -12,8 +10,6 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/proxy"
-	"hopwire/test/kit/released"
-	"hopwire/test/kit/rundir"
 )
 
 // largeMesh is a full mesh with roamingClients, in which each link has a proxy of its own.
@@ -26,7 +22,6 @@ type largeMesh struct {
 // the last release.
 func newLargeMesh(t *testing.T, size int) *largeMesh {
 	m := &largeMesh{site: newSite(t), links: map[*node][]*proxy.Proxy{}}
-	binary := released.Binary(t)
 	for i := range size {
 		o := broker.Options{Name: fmt.Sprint("b", i), Attributes: roaming}
 		var dialled []*proxy.Proxy
@@ -41,12 +36,7 @@ func newLargeMesh(t *testing.T, size int) *largeMesh {
 		m.add(o, nil)
 		n := m.nodes[i]
 		m.links[n] = dialled
-		n.Become(broker.Hopwire, func() *exec.Cmd {
-			cmd := exec.Command(binary, "start", filepath.Join(n.Dir(), "activemq.xml"))
-			cmd.Dir = n.Dir()
-			cmd.Env = rundir.Environ(t)
-			return cmd
-		})
+		n.installRelease(t)
 	}
 	return m
 }
@@ -57,11 +47,6 @@ func (m *largeMesh) awaitLinks(of ...*node) {
 	for _, n := range of {
 		n.awaitBridges(m.t, len(m.nodes)-1)
 	}
-}
-
-func (m *largeMesh) upgrade(n *node) {
-	n.Stop()
-	n.Become(broker.Hopwire, nil)
 }
 
 func (m *largeMesh) kill(n *node) {
@@ -109,7 +94,7 @@ func TestTwelveBrokersKeepTheirPromisesThroughAnUpgradeAndFaults(t *testing.T) {
 		if done == len(m.nodes)/2 {
 			playFaults()
 		}
-		play("an upgrade", m.nodes[i], m.upgrade)
+		play("an upgrade", m.nodes[i], (*node).installThisTree)
 	}
 	for until := time.Now().Add(need.SoakTime(t)); time.Now().Before(until); {
 		playFaults()
