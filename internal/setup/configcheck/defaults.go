@@ -54,7 +54,8 @@ var defaults = []struct {
 		}},
 	{[]string{
 		"A STOMP SEND with a receipt is persistent unless it has persistent:false. A SUBSCRIBE with an",
-		"unknown ack mode is refused, and so is an UNSUBSCRIBE that would delete an open subscription."},
+		"unknown ack mode is refused, and so is an UNSUBSCRIBE that would delete an open subscription.",
+		"Write ack:auto, client or client-individual, and close a subscription by its id first."},
 		func(_ *config.Config, b *config.Broker) bool {
 			return serves(b, "stomp", "ws", "wss", "auto")
 		}},

@@ -33,6 +33,7 @@ func TestTheNotesNameWhatAFileDoesByDefault(t *testing.T) {
 			testBroker{name: "a", attributes: populates, inside: logins},
 			testBroker{name: "a", attributes: populates + ` peerGroups="g"`, inside: logins}},
 		`set sendReusedIdToDLQ="false"`: {windowed("a", ""), decided},
+		"by its id first":               {testBroker{name: "a", inside: stomp}, a()},
 		"persistent:false":              {testBroker{name: "a", inside: stomp}, a()},
 		`set schedulerSupport="false"`: {a(),
 			testBroker{name: "a", attributes: `schedulerSupport="true"`}},
