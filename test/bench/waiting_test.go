@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/openwire"
 	"hopwire/test/kit/inproc"
@@ -148,6 +149,47 @@ func TestAnXABranchWithOneSendTakesOneSyncForEachPhase(t *testing.T) {
 	need.Feature(t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
 	if got := float64(syncs) / steps; got < 2 || got > 2.2 {
 		t.Errorf("%.2f syncs for a branch, want 2", got)
+	}
+}
+
+// The subscriber waits for one sync, which records that its messages are on their way to a client.
+// Nobody waits for the sync of its acknowledgements. On a busy machine they come so far apart that
+// each takes a sync of its own.
+func TestADurableSubscriberThatReconnectsForThreeMessagesTakesAtMostTwoSyncs(t *testing.T) {
+	need.Linux(t)
+	need.Idle(t)
+	const steps, messages = 50, 3
+	c := startCounted(t, budget{})
+	ctx, topic := t.Context(), client.Topic("news")
+	connect := func(clientID string) (*client.Conn, *client.Session) {
+		conn := must.Get(client.Dial(ctx, c.way[0].URL(), client.WithClientID(clientID)))(t)
+		return conn, must.Get(conn.Session(ctx, client.AutoAck))(t)
+	}
+	visit := func(expected int) {
+		conn, session := connect("reader")
+		consumer := must.Get(session.Consumer(ctx, topic, client.WithDurable("all")))(t)
+		for range expected {
+			must.Get(consumer.Receive(ctx))(t)
+		}
+		must.OK(t, conn.Close(ctx))
+	}
+	conn, session := connect("publisher")
+	defer conn.Close(ctx)
+	producer := must.Get(session.Producer(ctx, topic))(t)
+	visit(0)
+	syncs, err := c.l.syncsDuring([]int{c.way[0].PID()}, func() {
+		for range steps {
+			for range messages {
+				must.OK(t, producer.Send(ctx, client.NewText("m")))
+			}
+			visit(messages)
+		}
+	})
+	need.Feature(t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
+	got := float64(syncs)/steps - messages // each send takes one
+	t.Logf("%.2f syncs for a visit", got)
+	if got < 1 || got > 2.2 {
+		t.Errorf("%.2f syncs for a visit, want 1 or 2", got)
 	}
 }
 
