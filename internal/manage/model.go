@@ -4,7 +4,11 @@
 // docs/reference/status-json.md, which a test here generates, describes every key.
 package manage
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
+)
 
 // Presence is the answer to a ping.
 type Presence struct {
@@ -474,6 +478,15 @@ func (l List[T]) MarshalJSON() ([]byte, error) {
 		return []byte("[]"), nil
 	}
 	return json.Marshal([]T(l))
+}
+
+// MarshalJSONTo writes the items straight to an encoder, which prefers it to MarshalJSON. A long
+// list is then not built, copied and parsed once more.
+func (l List[T]) MarshalJSONTo(out *jsontext.Encoder) error {
+	if l == nil {
+		l = List[T]{}
+	}
+	return jsonv2.MarshalEncode(out, []T(l))
 }
 
 // DiskFault describes a store whose writes or reads make no progress.

@@ -2,6 +2,9 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"io"
 	"net/http"
 	"reflect"
@@ -68,11 +71,16 @@ func (s *service) addMessages() {
 	s.addContents()
 }
 
-// marshal encodes a response. A page of messages is written in pieces, because it can be large.
+// marshal encodes a response while it writes it, so that a long list needs no buffer of its size.
+// A page of messages is written in smaller pieces still, because one body can be large.
 func marshal(w io.Writer, value any) error {
 	page, isPage := value.(*operate.MessagePage)
 	if !isPage {
-		return huma.DefaultJSONFormat.Marshal(w, value)
+		err := jsonv2.MarshalWrite(w, value, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+		if err == nil {
+			_, err = io.WriteString(w, "\n")
+		}
+		return err
 	}
 	j := operate.NewJSONWriter(w)
 	page.WriteJSON(j)
