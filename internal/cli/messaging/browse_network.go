@@ -179,9 +179,10 @@ func (m *managedBrowse) expand(ctx context.Context, text string) (names []string
 }
 
 func (m *managedBrowse) read(ctx context.Context, queue, selector string,
-	filter operate.MessageFilter, f func(broker string, line []byte) error,
+	filter operate.MessageFilter, stopAfter uint, f func(broker string, line []byte) error,
 ) (*allbrokers.Exported, error) {
-	result, err := allbrokers.ReadExport(ctx, m.entry, m.request(queue, selector, filter), f)
+	request := m.request(queue, selector, filter)
+	result, err := allbrokers.ReadExport(ctx, m.entry, request, stopAfter, f)
 	if err == nil {
 		m.coverage.Join(&result.Coverage)
 	}
@@ -194,7 +195,7 @@ func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Wr
 	}
 	excluded := map[string]bool{}
 	for _, x := range m.Exclude {
-		_, err := m.read(ctx, queue, selector([]string{x}), operate.MessageFilter{},
+		_, err := m.read(ctx, queue, selector([]string{x}), operate.MessageFilter{}, 0,
 			func(_ string, line []byte) error {
 				excluded[export.IdentityOf(line)] = true
 				return nil
@@ -203,8 +204,12 @@ func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Wr
 			return err
 		}
 	}
+	var stopAfter uint
+	if m.Limit > 0 && len(excluded) == 0 {
+		stopAfter = m.Limit + 1 // the last one shows that there are more
+	}
 	counts, total := map[string]int{}, 0
-	result, err := m.read(ctx, queue, m.selector(), m.filter, func(broker string, line []byte) error {
+	show := func(broker string, line []byte) error {
 		switch {
 		case len(excluded) > 0 && excluded[export.IdentityOf(line)]:
 			return nil
@@ -214,7 +219,8 @@ func (m *managedBrowse) browseQueue(ctx context.Context, queue string, out io.Wr
 		counts[broker]++
 		total++
 		return m.write(out, queue, broker, line)
-	})
+	}
+	result, err := m.read(ctx, queue, m.selector(), m.filter, stopAfter, show)
 	if errors.Is(err, errLimit) {
 		terminal.Fprintf(m.summaries, "%s: at least %s; %s\n", queue, plural.Of(total, m.noun()),
 			cutByLimit)

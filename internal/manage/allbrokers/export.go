@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -154,13 +155,19 @@ type Mark struct {
 }
 
 // ReadExport asks a broker for the export of a network, and calls read with each message.
-func ReadExport(ctx context.Context, api API, r SearchRequest,
+//
+// If read will end the export with an error at the nth message, stopAfter is n, and otherwise 0.
+// The broker then stops there too, and does not fill the connection's buffers with more messages.
+func ReadExport(ctx context.Context, api API, r SearchRequest, stopAfter uint,
 	read func(broker string, line []byte) error,
 ) (*Exported, error) {
 	query := r.Query()
 	query.Set("parts", "true")
 	if r.OnlyLocal {
 		query.Set("local", "true")
+	}
+	if stopAfter > 0 {
+		query.Set("stopAfter", strconv.FormatUint(uint64(stopAfter), 10))
 	}
 	var mark Mark
 	err := eachLine(ctx, api, "/all/messages/export?"+query.Encode(), func(line []byte) error {

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -195,6 +196,8 @@ type allSearchQuery struct {
 type allExportQuery struct {
 	AllMessageQuery
 	Parts bool `query:"parts" doc:"Add lines with hopwireBroker, and a last one with hopwireResult."`
+	// StopAfter is for hopwire browse --limit only; see allbrokers.ReadExport.
+	StopAfter uint64 `query:"stopAfter" hidden:"true"`
 }
 
 type allApplyRequest struct {
@@ -272,17 +275,23 @@ func withProgress[T, P any](s *service, accept string, run func(progress func(*P
 	}}, nil
 }
 
+var errStopped = errors.New("the export has ended at the requested number of messages")
+
 func exportAll(ctx context.Context, q *allExportQuery, w http.ResponseWriter) {
 	w.Header().Set("Content-Type", jsonLines)
 	w.Header().Set("Content-Disposition", "attachment")
 	out := &watchedWriter{Writer: w}
-	current := ""
+	current, written := "", uint64(0)
 	result, err := networkOf(ctx).Export(ctx, q.ofAll(0), func(broker string, line []byte) error {
 		if q.Parts && broker != current {
 			current = broker
 			_ = json.NewEncoder(out).Encode(allbrokers.Mark{Broker: broker}) // the next write fails too
 		}
 		_, err := out.Write(line)
+		written++
+		if err == nil && written == q.StopAfter {
+			return errStopped
+		}
 		return err
 	})
 	// The writes below fail only if the client has gone.
