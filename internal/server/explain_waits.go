@@ -20,22 +20,27 @@ type waitExplainer struct {
 	asked int // pairs so far
 }
 
-// reasonsOfLargest returns reasons for the destinations that have no consumer, by their index. If
-// the limit is reached, those with the fewest messages are left out.
-func (x *waitExplainer) reasonsOfLargest(n int, at func(int) *inspect.DestinationStatus,
-) map[int][]message.Reason {
-	var unconsumed []int
+// unconsumedBySize returns the indexes of the destinations that have no consumer, beginning with
+// the one that has the most messages. It does not need the loop.
+func unconsumedBySize(n int, at func(int) *inspect.DestinationStatus) (unconsumed []int) {
 	for i := range n {
 		if slices.Contains(at(i).Waits, message.NoConsumer) {
 			unconsumed = append(unconsumed, i)
 		}
 	}
-	if len(unconsumed) == 0 {
-		return nil
-	}
 	slices.SortStableFunc(unconsumed, func(i, j int) int {
 		return cmp.Compare(at(j).Size, at(i).Size)
 	})
+	return unconsumed
+}
+
+// reasonsOf returns reasons for some destinations of unconsumedBySize, by their index. It leaves
+// out those that follow when maxBridgeQuestions is reached.
+func (x *waitExplainer) reasonsOf(unconsumed []int, at func(int) *inspect.DestinationStatus,
+) map[int][]message.Reason {
+	if len(unconsumed) == 0 || x.asked >= maxBridgeQuestions {
+		return nil
+	}
 	bridges, out := x.explainers(), map[int][]message.Reason{}
 	for _, i := range unconsumed {
 		if x.asked >= maxBridgeQuestions {

@@ -22,6 +22,18 @@ func readLoop[T any](ctx context.Context, b *Broker, f func() T) (T, error) {
 	return askLoop(ctx, b, func(done func(T, error)) { done(f(), nil) })
 }
 
+// runSteps runs functions on the loop, in order. Each is posted when the previous one has ended, so
+// the events that have arrived meanwhile run first. After an error a step may still be running, and
+// the caller must not read what the steps write.
+func runSteps(ctx context.Context, b *Broker, steps ...func()) error {
+	for _, step := range steps {
+		if _, err := readLoop(ctx, b, func() struct{} { step(); return struct{}{} }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // doOnLoop is loop.Do for the goroutine of a request. It saves waking the loop, which takes longer
 // than a small query does.
 func (b *Broker) doOnLoop(f func()) bool {
@@ -53,27 +65,28 @@ func (mg *management) Overview(ctx context.Context) (*operate.Overview, error) {
 // overview is Overview with the demands of the bridges. It calls also on the loop.
 func (mg *management) overview(ctx context.Context, also func(*inspect.Usage),
 ) (*operate.Overview, error) {
-	type snapshot struct {
-		core    inspect.Status
-		sums    inspect.Sums
-		usage   inspect.Usage
-		frames  session.FrameStats
-		bridges []manage.Bridge
-	}
-	x, err := readLoop(ctx, mg.b, func() (x snapshot) {
-		x.core, x.sums = mg.b.core.Summary()
-		x.frames, x.bridges = mg.b.hub.FrameStats(), mg.bridges()
-		x.usage = mg.b.core.Usage()
-		also(&x.usage)
-		return x
-	})
+	var core inspect.Status
+	var sums inspect.Sums
+	var usage inspect.Usage
+	var frames session.FrameStats
+	var bridges []manage.Bridge
+	err := runSteps(ctx, mg.b, // each reads all destinations
+		func() { core, sums = mg.b.core.Summary() },
+		func() {
+			frames = mg.b.hub.FrameStats()
+			bridges = mg.bridges()
+		},
+		func() {
+			usage = mg.b.core.Usage()
+			also(&usage)
+		})
 	if err != nil {
 		return nil, err
 	}
-	s := mg.newStatus(x.core, &x.usage, x.frames, x.bridges)
+	s := mg.newStatus(core, &usage, frames, bridges)
 	health := operate.HealthOf(s)
 	s.Destinations = nil
-	return &operate.Overview{Status: *s, Counts: operate.FromSums(x.sums), Health: health,
+	return &operate.Overview{Status: *s, Counts: operate.FromSums(sums), Health: health,
 		Machines: mg.b.machines(), NowMs: time.Now().UnixMilli()}, nil
 }
 
@@ -158,8 +171,8 @@ func (mg *management) describe(ctx context.Context, names []message.Destination,
 	for part := range slices.Chunk(names, detailSlice) {
 		details, err := askLoopBy(ctx, mg.b, post, func(done func([]inspect.DestinationDetail, error)) {
 			details := mg.b.core.Details(part)
-			for i, reasons := range waits.reasonsOfLargest(len(details),
-				func(i int) *inspect.DestinationStatus { return &details[i].DestinationStatus }) {
+			at := func(i int) *inspect.DestinationStatus { return &details[i].DestinationStatus }
+			for i, reasons := range waits.reasonsOf(unconsumedBySize(len(details), at), at) {
 				details[i].Waits = append(details[i].Waits, reasons...)
 			}
 			done(details, nil)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -71,24 +72,33 @@ func (mg *management) listBridges(count func([]peering.Exit) []peering.Backlog) 
 		rows[outbound:listed], slices.DeleteFunc(rows[listed:], mg.b.mayStayAway))
 }
 
-// Status returns a snapshot of the broker.
+// Status returns a snapshot of the broker. Each of its steps reads all destinations, so the loop
+// serves clients between them.
 func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
+	core, err := askLoop(ctx, mg.b, func(done func(inspect.Status, error)) {
+		mg.b.core.StatusInSlices(func(core inspect.Status) { done(core, nil) })
+	})
+	if err != nil {
+		return nil, err
+	}
 	var usage inspect.Usage
 	var f session.FrameStats
 	var bridges []manage.Bridge
 	var orphans []bridge.Orphan
-	var bridgeReasons map[int][]message.Reason
-	core, err := askLoop(ctx, mg.b, func(done func(inspect.Status, error)) {
-		mg.b.core.StatusInSlices(func(core inspect.Status) {
-			f, bridges = mg.b.hub.FrameStats(), mg.bridges()
-			usage = mg.b.core.Usage()
+	steps := []func(){
+		func() {
+			f = mg.b.hub.FrameStats()
+			bridges = mg.bridges()
 			orphans = mg.b.bridgeManager.Orphans()
-			bridgeReasons = (&waitExplainer{Broker: mg.b}).reasonsOfLargest(len(core.Destinations),
-				func(i int) *inspect.DestinationStatus { return &core.Destinations[i] })
-			done(core, nil)
-		})
-	})
-	if err != nil {
+		},
+		func() { usage = mg.b.core.Usage() },
+	}
+	at := func(i int) *inspect.DestinationStatus { return &core.Destinations[i] }
+	x, bridgeReasons := &waitExplainer{Broker: mg.b}, map[int][]message.Reason{}
+	for part := range slices.Chunk(unconsumedBySize(len(core.Destinations), at), detailSlice) {
+		steps = append(steps, func() { maps.Copy(bridgeReasons, x.reasonsOf(part, at)) })
+	}
+	if err := runSteps(ctx, mg.b, steps...); err != nil {
 		return nil, err
 	}
 	s := mg.newStatus(core, &usage, f, bridges)

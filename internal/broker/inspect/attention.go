@@ -79,7 +79,7 @@ type failureAt struct {
 
 func (s *scan) slice() {
 	s.now = s.Runtime.Mono()
-	work := 0
+	isFirst, work := s.next == 0, 0
 	for _, d := range s.Dests.From(s.next) {
 		if work >= walkSlice {
 			s.keepWorst()
@@ -92,7 +92,11 @@ func (s *scan) slice() {
 		s.unheard.add(s.judge, d)
 	}
 	s.keepWorst()
-	s.finish()
+	if isFirst {
+		s.finish()
+	} else { // on a large broker, describing the findings takes as long as a few slices
+		s.Runtime.Soon(s.finish)
+	}
 }
 
 func (s *scan) count(v verdict) {
@@ -132,6 +136,7 @@ func (s *scan) keepWorst() {
 }
 
 func (s *scan) finish() {
+	s.now = s.Runtime.Mono()
 	for _, earlier := range s.worst {
 		// The destination may have changed since its slice.
 		s.out.Counts[Class{earlier.severity, earlier.reason}]--
