@@ -35,7 +35,12 @@ func TestJolokiaAccessXMLRestrictsJolokiaOnly(t *testing.T) {
 			<attribute mode="read">QueueSize</attribute></mbean></deny>`: "nnnyyn",
 		`<commands/><allow><mbean><name>` + q + `</name><attribute mode="read">*</attribute></mbean>` +
 			all + `</allow>`: "yyynnn",
-		`<commands><command>reed</command></commands>`: "nnnnnn",
+		`<remote><host>127.0.0.0/8</host></remote><http><method>post</method></http>
+			<cors><strict-checking/></cors>`: "yyyyyy",
+		`<remote><host>192.0.2.0/24</host></remote>`:                                        "nnnnnn",
+		`<http><method>get</method></http>`:                                                 "nnnnnn",
+		`<cors><allow-origin>https://tools.example</allow-origin><strict-checking/></cors>`: "nnnnnn",
+		`<commands><command>reed</command></commands>`:                                      "nnnnnn",
 	} {
 		file := certs.File(t, "jolokia-access.xml", []byte("<restrict>"+policy+"</restrict>"))
 		b := inproc.Start(t, `<broker brokerName="a" persistent="false"><transportConnectors>

@@ -133,8 +133,8 @@ func printHTTP(w io.Writer, f *configcheck.File) {
 	if files := f.Config.Web.Files; files != nil {
 		terminal.Fprintf(w, "    /fileserver keeps the bodies of blob messages in %s.\n", files.Dir)
 	}
-	terminal.Fprintln(w, "    ActiveMQ's other /admin pages are not served. Of a jolokia-access.xml,"+
-		" only <commands>, <allow> and <deny> apply.")
+	terminal.Fprintln(w, "    ActiveMQ's other /admin pages are not served. A jolokia-access.xml"+
+		" restricts only /api/jolokia.")
 }
 
 func defaultsOf(c *config.Config) string {

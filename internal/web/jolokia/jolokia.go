@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -41,10 +42,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Get("mimeType") == "text/plain" {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	}
+	if err := h.policy.clients.check(r, net.DefaultResolver.LookupNetIP); err != nil {
+		refuse(w, err)
+		return
+	}
 	requests, bulk, err := parse(w, r)
 	if err != nil {
-		w.WriteHeader(mbean.FailureOf(err).Status)
-		_ = json.NewEncoder(w).Encode(response(nil, nil, err)) // the client may have gone
+		refuse(w, err)
 		return
 	}
 	v := view{h.beans.View(r.Context()), &h.policy}
@@ -75,6 +79,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		out.Raw("]")
 		_ = out.Flush() // the client may have gone
 	}
+}
+
+// refuse answers an HTTP request of which no Jolokia request runs.
+func refuse(w http.ResponseWriter, err error) {
+	w.WriteHeader(mbean.FailureOf(err).Status)
+	_ = json.NewEncoder(w).Encode(response(nil, nil, err)) // the client may have gone
 }
 
 // parse reads the Jolokia requests of an HTTP request. A POST may have any path: Telegraf posts to

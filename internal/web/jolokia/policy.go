@@ -19,9 +19,9 @@ const maxPolicyBytes = 1 << 20
 var commandNames = []string{"read", "write", "exec", "list", "search", "version", "notification",
 	"config"}
 
-// Policy is the <commands>, <allow> and <deny> of a jolokia-access.xml. The zero value allows
-// everything.
+// Policy is a jolokia-access.xml. The zero value allows everything.
 type Policy struct {
+	clients        clientRules
 	limitsCommands bool
 	commands       []string
 	allow, deny    []rule
@@ -75,6 +75,12 @@ func (p *Policy) parse(in io.Reader) error {
 // add reads the sections in an element. As in Jolokia, they may stand at any depth.
 func (p *Policy) add(e *policyElement) (err error) {
 	switch e.XMLName.Local {
+	case "remote":
+		return p.clients.addRemote(e)
+	case "http":
+		return p.clients.addMethods(e)
+	case "cors":
+		return p.clients.addCORS(e)
 	case "commands":
 		return p.addCommands(e)
 	case "allow", "mbeans":
