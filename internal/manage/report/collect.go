@@ -2,7 +2,8 @@
 //
 // Collect runs in a broker, and returns the files about its process. WriteArchive runs in the
 // command, and joins the files of several processes. A report is wanted most when a broker is
-// unwell, so no file waits for another, and a file that cannot be made is listed with the reason.
+// unwell, so a file that waits for the broker holds up no other, and a file that cannot be made is
+// listed with the reason.
 //
 // A report is meant to be passed on. It has no secret and no message body.
 package report
@@ -12,6 +13,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"hopwire/internal/base/rungroup"
@@ -97,7 +99,14 @@ func makeAll(g *rungroup.Group, parts []part, late string) []operate.ReportFile 
 	return files
 }
 
+// computing is held for the work of a report that keeps a processor busy. Side by side, that work
+// would take all processors of a small machine from the broker's loop. Its holder must not wait for
+// the broker, a disk or the network.
+var computing sync.Mutex
+
 func indented[T any](value *T) ([]byte, error) {
+	computing.Lock()
+	defer computing.Unlock()
 	data, err := json.MarshalIndent(value, "", "  ")
 	return append(data, '\n'), err
 }

@@ -62,12 +62,16 @@ func runtimeCounts() map[string]uint64 {
 func goroutines(context.Context) ([]byte, error) {
 	// The form of a panic would stop the broker while it is written, and show functions' arguments.
 	const groupedText = 1
+	computing.Lock()
+	defer computing.Unlock()
 	var out bytes.Buffer
 	err := pprof.Lookup("goroutine").WriteTo(&out, groupedText)
 	return out.Bytes(), err
 }
 
 func heapProfile(context.Context) ([]byte, error) {
+	computing.Lock()
+	defer computing.Unlock()
 	runtime.GC() // the profile is that of the last collection
 	var out bytes.Buffer
 	err := pprof.WriteHeapProfile(&out)
