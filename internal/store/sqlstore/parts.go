@@ -20,6 +20,10 @@ import (
 //  4. That entry and the parts are deleted.
 //
 // A new master goes on with step 3 if the entry exists, and then does step 4.
+//
+// A standby of 0.9.0 would take half of a write for the whole. It has read the format of the tables
+// long before it takes over, so a higher format would not stop it. But it refuses a store with a
+// PeerEntry that it cannot parse, and so the tables have one, unfinishedKey, during step 3.
 
 // The names of the staged entries: a part's is stagedPrefix and its index. The 1 is the version of
 // their format.
@@ -27,6 +31,13 @@ const (
 	stagedPrefix = "1/"
 	progressName = stagedPrefix + "progress"
 )
+
+// unfinishedKey is the entry that exists while the tables have only a part of a write. No
+// destination has the id 0.
+var unfinishedKey = entryKey{kind: PeerEntry, name: "unfinished write"}
+
+// unfinishedText is the value of that entry, for an operator who looks at the table.
+const unfinishedText = "start Hopwire 0.10.0 or later, which finishes a write in parts"
 
 // A part has at most partRows rows, and partBytes unless it has only one row.
 const (
@@ -40,9 +51,6 @@ const (
 type progress struct {
 	Next  int `json:"next"` // the index of the first part that has not been run whole
 	Parts int `json:"parts"`
-	// Commits is that of hopwire_state when the entry was written. If it differs, a release that does
-	// not know of parts has written since, and the parts no longer fit the tables.
-	Commits int64 `json:"commits"`
 }
 
 // readLimit reads the server's limit for a transaction, which an operator can change at any time.
@@ -223,11 +231,15 @@ func (r *reader) rowSizes(q PageQuery) ([]rowSize, error) {
 	})
 }
 
-// commitProgress commits a transaction together with the entry progressName.
+// commitProgress commits a transaction together with the entries progressName and unfinishedKey.
 func (s *Store) commitProgress(t *Transaction, p progress) error {
-	p.Commits = s.state.commits + 1
 	value, _ := json.Marshal(p) // numbers cannot fail
 	t.setEntry(stagedKey("progress"), value)
+	if p.Next < p.Parts {
+		t.setEntry(unfinishedKey, []byte(unfinishedText))
+	} else {
+		t.setEntry(unfinishedKey, nil)
+	}
 	t.KeptLogs, t.KeptSeqs = []int64{}, []int64{} // the new references are stored by now
 	return s.commit(t, false)
 }
@@ -257,9 +269,6 @@ func (s *Store) finishParts() error {
 		if err := json.Unmarshal(value, &p); err != nil {
 			return corrupt("the progress of a write in parts", err)
 		}
-	}
-	if p.Commits != s.state.commits {
-		return s.deleteStaged()
 	}
 	for ; p.Next < p.Parts; p.Next++ {
 		value, err := s.readStaged(stagedPrefix + strconv.Itoa(p.Next))

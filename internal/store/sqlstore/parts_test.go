@@ -91,6 +91,10 @@ func TestAWriteInPartsIsWholeOrAbsentWhereverItsMasterEnds(t *testing.T) {
 		isCut = receive(t, b.start(fill()...)) != nil
 		_ = b.Close() // it never fails
 		db.exec("DROP TRIGGER cut")
+		rowsAtCut := db.number("SELECT COUNT(*) FROM " + o.TablePrefix + "hopwire_message")
+		// 0.9.0 refuses a store in which an entry of kind 3 does not have 16 bytes.
+		isRefused := db.number("SELECT COUNT(*) FROM "+o.TablePrefix+"hopwire_entry"+
+			" WHERE kind = 3 AND LENGTH(value) <> 16") > 0
 
 		b = open(t, o)
 		headers := len(must.Get(b.Headers())(t))
@@ -98,6 +102,9 @@ func TestAWriteInPartsIsWholeOrAbsentWhereverItsMasterEnds(t *testing.T) {
 		staged := db.number("SELECT COUNT(*) FROM " + o.TablePrefix + "hopwire_entry WHERE kind = 8")
 		if rows != int64(headers*bodies) || (headers != 0 && headers != 3) || staged != 0 {
 			t.Fatalf("cut at transaction %d: %d headers, %d rows, %d staged", failAt, headers, rows, staged)
+		}
+		if rowsAtCut != rows && !isRefused {
+			t.Errorf("cut at transaction %d: 0.9.0 would go on with %d of %d rows", failAt, rowsAtCut, rows)
 		}
 		outcomes[headers]++
 		_ = b.Close() // it never fails
@@ -114,25 +121,24 @@ const stagedDeletion = "" +
 	"ff8200010400001aff870201010b5b5d5b5d5b5d75696e743801ff880001ff8600000cff85020102ff8600010a" +
 	"00000bff80020301020102010600"
 
-func TestAStagedPartOfVersion1IsRunUnlessAnotherReleaseHasWrittenSince(t *testing.T) {
+func TestAStagedPartOfVersion1IsRun(t *testing.T) {
 	t.Parallel()
 	db := startMariaDB(t)
-	for writesSince, want := range [][]store.Seq{{3}, {1, 2, 3}} {
-		o := db.options()
-		o.TablePrefix = fmt.Sprintf("w%d_", writesSince)
-		b := open(t, o)
-		b.apply(header(queueID, message.Queue), put(queueID, 1, 9), put(queueID, 2, 9),
-			put(queueID, 3, 9))
-		_ = b.Close() // it never fails
-		commits := db.number("SELECT commits FROM "+o.TablePrefix+"hopwire_state") - int64(writesSince)
-		progress := fmt.Appendf(nil, `{"next":0,"parts":1,"commits":%d}`, commits)
-		for name, value := range map[string]string{"1/0": stagedDeletion,
-			"1/progress": hex.EncodeToString(progress)} {
-			db.exec(fmt.Sprintf("INSERT INTO %[1]shopwire_entry VALUES"+
-				" (0, 8, UNHEX(SHA2('%[2]s', 256)), '%[2]s', UNHEX('%[3]s'), 0)", o.TablePrefix, name, value))
-		}
-		if got := open(t, o).seqs(queueID); !slices.Equal(got, want) {
-			t.Errorf("after %d other writes, the queue has %v, want %v", writesSince, got, want)
-		}
+	b := open(t, db.options())
+	b.apply(header(queueID, message.Queue), put(queueID, 1, 9), put(queueID, 2, 9), put(queueID, 3, 9))
+	_ = b.Close() // it never fails
+	for _, e := range []struct {
+		kind        int
+		name, value string
+	}{
+		{8, "1/0", stagedDeletion},
+		{8, "1/progress", hex.EncodeToString([]byte(`{"next":0,"parts":1}`))},
+		{3, "unfinished write", hex.EncodeToString([]byte("start Hopwire 0.10.0 or later"))},
+	} {
+		db.exec(fmt.Sprintf("INSERT INTO hopwire_entry VALUES"+
+			" (0, %d, UNHEX(SHA2('%[2]s', 256)), '%[2]s', UNHEX('%[3]s'), 0)", e.kind, e.name, e.value))
+	}
+	if got := open(t, db.options()).seqs(queueID); !slices.Equal(got, []store.Seq{3}) {
+		t.Errorf("the queue has %v, want only message 3", got)
 	}
 }
