@@ -31,7 +31,7 @@ var defaults = []struct {
 			return b.DemandsLogins() && (c.Web == nil || !c.Web.HasLogin())
 		}},
 	{[]string{
-		"Jolokia obeys <commands>, <allow> and <deny> of your jolokia-access.xml.",
+		"Jolokia obeys your jolokia-access.xml, including its limits on hosts, methods and origins.",
 		"If that file forbids what your scripts do, change it."},
 		func(c *config.Config, _ *config.Broker) bool {
 			_, err := os.Stat(c.JolokiaPolicy)
