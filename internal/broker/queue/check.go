@@ -157,6 +157,13 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 			v = inOrder
 		}
 	}
+	if v.Wake == message.WakeConsumers && *q.rewindKey(c, e, v) > e.key && q.order != nil {
+		// The subscriber is asked before the Order, so a reason that it has found since then hides that
+		// a local consumer owns the group. The group's own trigger must then cover the entry.
+		if inOrder := q.decideOrder(c, e); inOrder.Reason == message.GroupOwned {
+			v = inOrder
+		}
+	}
 	switch {
 	case v.Outcome == message.Deliver && !q.hasTimedRetry(c, p):
 		return fmt.Errorf("%s: entry %d could be delivered (network %v) but was skipped",
