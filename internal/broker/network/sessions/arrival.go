@@ -36,6 +36,8 @@ type arrival struct {
 	since   time.Duration
 	holders map[message.BrokerID]roaming.Route // the brokers that have sent session states
 	end     loop.Timer                         // ends the detection of duplicate handovers
+	// stored is the session's latest connect time that is known to be durable.
+	stored roaming.ConnectTime
 
 	keptFirst bool // kept messages may still be made sources before the live part
 	isUnknown bool // other brokers may not know the subscription yet
@@ -68,15 +70,24 @@ func (s *session) resumeArrival(states []*sessionState) {
 		a.holders[st.from.Broker()] = st.from
 	}
 	s.t.rt.Soon(func() { // after the caller has stored the session
-		s.WhenStored(func() {
-			if s.arrival != a { // the session has left or ended during the write
-				return
-			}
+		a.whenStored(func() {
 			for _, st := range states {
 				a.answer(st)
 			}
 			a.advance()
 		})
+	})
+}
+
+// whenStored calls f once the session is durable, unless it leaves or ends during the write.
+func (a *arrival) whenStored(f func()) {
+	s := a.s
+	at := s.header.ConnectTime
+	s.WhenStored(func() {
+		if s.arrival == a {
+			a.stored = max(a.stored, at)
+			f()
+		}
 	})
 }
 
@@ -148,7 +159,14 @@ func (a *arrival) pull(from roaming.Route, p *pull) {
 			p.Ended[filter] = at
 		}
 	}
-	s.send(from, sessionMessage{Pull: p})
+	send := func() { s.send(from, sessionMessage{Pull: p}) }
+	if a.stored == p.ConnectTime {
+		send()
+		return
+	}
+	// The client has connected again during the arrival. The pull makes the earlier broker give up its
+	// history to that connection, which a crash of this broker must not be able to undo.
+	a.whenStored(send)
 }
 
 // advance starts to take the messages of the first source. A source that cannot be reached is
