@@ -15,6 +15,10 @@ import (
 // historyGap says which of a subscription's messages its subscriber may have had on another broker.
 type historyGap struct {
 	pendingUpTo uint64 // the entries up to this position are marked, whatever their age
+	// The entries up to unclaimedUpTo are marked, unless they are known to be from after
+	// unclaimedUntil, which is in ms since the epoch.
+	unclaimedUpTo  uint64
+	unclaimedUntil int64
 
 	// left, if not zero, is when the subscriber has left that broker. Older messages are marked when
 	// they arrive, because they may have waited on that side of a partition.
@@ -41,6 +45,13 @@ type historyGap struct {
 
 // MarkPending marks the messages that the subscription has now as redelivered.
 func (s *Durable) MarkPending() { s.gap.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
+
+// MarkPendingUntil is like MarkPending, but spares the messages that both their timestamp and their
+// arrival show to be from after a time, in ms since the epoch.
+func (s *Durable) MarkPendingUntil(wall int64) {
+	s.gap.unclaimedUpTo = uint64(s.Dest.r.rt.Sequence())
+	s.gap.unclaimedUntil = max(s.gap.unclaimedUntil, wall)
+}
 
 // BeginGap marks the messages that the subscription has, if they are at least sinceLost old.
 // Until EndGap, it marks those that peers forward, if they are at least sinceLeft old now.
@@ -110,7 +121,9 @@ func (s *Durable) MarkIfInGap(e *queue.Entry) {
 		(d.sparesLocal && len(m.BrokerPath) == 0)
 	isShared := d.sharedUntil != 0 &&
 		(m.BrokerInTime <= d.sharedUntil || wasSentBefore(m, d.sharedUntil+1))
-	if position <= d.pendingUpTo || (isOlder && !neverLeft) || isShared {
+	isUnclaimed := position <= d.unclaimedUpTo &&
+		min(m.BrokerInTime, network.SentAt(m)) <= d.unclaimedUntil
+	if position <= d.pendingUpTo || (isOlder && !neverLeft) || isShared || isUnclaimed {
 		s.Dest.MarkRedelivered(e)
 	}
 }

@@ -85,6 +85,8 @@ type sessionState struct {
 	Marks bool `json:"marks,omitempty"`
 	// Gap describes the missing part of the session's history. The successor inherits the gap.
 	Gap *pullGap `json:"doubt,omitempty"`
+	// Unused is how long a session of Subscribers has delivered nothing, or 0 if that is unknown.
+	Unused time.Duration `json:"unused,omitempty"`
 	// Stays means that the session has not left, because the claim's user must be checked first.
 	Stays bool `json:"stays,omitempty"`
 	// Preview means that the MQTT session has not left for this claim, which may be another device's.

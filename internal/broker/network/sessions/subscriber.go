@@ -3,6 +3,7 @@ package sessions
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
@@ -34,6 +35,9 @@ type subscriber struct {
 	// restored is about when it left. forgotten is the latest such time on its earlier brokers.
 	restored, forgotten int64
 	hasLostHistory      bool // a restart lost the history, and nothing was handed over since
+	// used is the last time at which the session, or one that it has merged, may have delivered a
+	// message; monotonic. It is not kept up to date while the session has a consumer.
+	used time.Duration
 	// delivered has the sequences of the messages that the consumer has got and not acknowledged.
 	delivered map[unfinished]uint64
 	// withheld has the messages that XA branches have acknowledged before this broker's restart.
@@ -121,6 +125,9 @@ func (s *subscriber) completeState(st *sessionState) {
 	st.Marked = s.markedMessages().Encode()
 	st.Gap = s.gapForPull()
 	st.Forgotten = max(s.restored, s.forgotten)
+	if s.conn == nil {
+		st.Unused = s.t.rt.Mono() - s.used
+	}
 }
 
 func (s *subscriber) acceptLate(st *sessionState) {
@@ -133,6 +140,7 @@ func (s *subscriber) acceptLate(st *sessionState) {
 	if _, isMerged := s.mergeLate(st); !isMerged {
 		return
 	}
+	s.used = s.t.rt.Mono()
 	s.header.Failover.merge(st.Failover)
 	s.noteForgotten(st)
 	s.applyStates(st)
@@ -170,6 +178,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.header.Expiry = Never
 	s.contested = cl.contested || cl.lost
 	s.delivered = nil
+	s.used = s.t.rt.Mono()
 	if cl.Namesake != nil {
 		s.namesakes.answers = cl.namesakes
 		s.namesakes.mayBeUnheard = cl.hasAbsentNamesake && s.mayHaveMissedClaims() && s.continuesFor(cl)

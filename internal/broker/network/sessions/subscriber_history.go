@@ -285,11 +285,20 @@ func (d *directory) missesPeerSince(connect roaming.ConnectTime) bool {
 // which may have the flag.
 func (s *subscriber) markUnclaimedCopy(cl *claim) {
 	h, d := &s.header, s.durable(s.durableKey.Name)
-	overlooks := func(st *sessionState) bool {
-		return st.ConnectTime > h.ConnectTime && !slices.Contains(st.Sources, s.t.liveSource())
+	if d == nil || h.Taken {
+		return
 	}
-	if d != nil && !h.Taken && slices.ContainsFunc(cl.states, overlooks) {
-		d.MarkPending()
+	for _, st := range cl.states {
+		switch {
+		case st.ConnectTime <= h.ConnectTime, slices.Contains(st.Sources, s.t.liveSource()):
+		case st.Unused > producerLead && !s.t.network.Directory().AnyAway():
+			// A copy that has left for a connect which never completed stays unclaimed until the subscriber
+			// returns. The later broker cannot have delivered the messages that were sent meanwhile.
+			used := s.t.rt.Wall() - st.Unused.Milliseconds()
+			d.MarkPendingUntil(used + s.t.network.ClockLeadMs() + producerLead.Milliseconds())
+		default:
+			d.MarkPending()
+		}
 	}
 }
 

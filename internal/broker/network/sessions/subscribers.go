@@ -46,7 +46,7 @@ func NewSubscribers(d Deps, cfg Config, devices *Devices) *Subscribers {
 func newSubscriber(s *session) client {
 	key := parseSessionID(s.header.ClientID)
 	s.owner = key.ClientID
-	return &subscriber{session: s, durableKey: key}
+	return &subscriber{session: s, durableKey: key, used: s.t.rt.Mono()}
 }
 
 func asSubscriber(s *session) *subscriber {
@@ -378,6 +378,7 @@ func (t *Subscribers) Closed(d *dest.Durable) {
 		return
 	}
 	s.conn = nil
+	s.used = t.rt.Mono()
 	if s.header.Failover != nil {
 		s.leaveNamesakes()
 	}
