@@ -125,6 +125,9 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	s.header.User = c.Permissions.User()
 	delete(t.claims, c.ClientID)
 	present = s.connect(claim, present)
+	// The wait for the other brokers is no sign of life. If it counted, this connection's retained
+	// will would replace what the device has published over a later connection during that wait.
+	s.heard = c.Since
 	s.SetExpiry(r.Expiry)
 	s.setWill(r.Will, send)
 	s.save()
