@@ -32,6 +32,9 @@ const (
 	homeRecordVersion = 1
 	// maxHomes limits the homes of one queue. Further homes change nothing while one of those lasts.
 	maxHomes = 64
+	// sweepPeriod is the least time between two searches for old deletions, in milliseconds, unless a
+	// link opens.
+	sweepPeriod = 24 * 60 * 60 * 1000
 )
 
 // home is a broker's latest statement about a queue.
@@ -82,6 +85,7 @@ type homes struct {
 	queues map[string]*sharedQueue
 	// restored has the queues that existed at the start without a known home.
 	restored map[string]bool
+	sweptAt  int64 // when forgetOldDeletions last ran, in ms since the epoch
 }
 
 func (v *Table) startHomes(records []store.Record) {
@@ -216,6 +220,7 @@ func (t *homes) onRemoved(d *dest.Destination) {
 	delete(t.restored, d.Name.Name)
 	if q := t.queues[d.Name.Name]; q != nil {
 		t.withdraw(d.Name.Name, q, d.RemovedFor == message.Inactive)
+		t.sweepIfDue()
 	}
 }
 
@@ -245,9 +250,17 @@ func (t *homes) createCopy(name string) {
 	}
 }
 
-// tellAll sends all statements over a new link. It first forgets the deletions that are too old to
-// matter to a peer that returns.
-func (t *homes) tellAll(l *channels.Link) {
+// sweepIfDue is called after a deletion. A network whose links never break would otherwise keep a
+// record of every queue that it has had.
+func (t *homes) sweepIfDue() {
+	if since := t.rt.Wall() - t.sweptAt; since >= sweepPeriod || since < 0 {
+		t.forgetOldDeletions()
+	}
+}
+
+// forgetOldDeletions forgets the deletions that are too old to matter to a peer that returns.
+func (t *homes) forgetOldDeletions() {
+	t.sweptAt = t.rt.Wall()
 	isOld := func(h home) bool { return h.Deleted && h.Time < t.rt.Wall()-deletedFor }
 	for _, name := range slices.Sorted(maps.Keys(t.queues)) {
 		q := t.queues[name]
@@ -255,7 +268,14 @@ func (t *homes) tellAll(l *channels.Link) {
 			q.Homes = slices.DeleteFunc(q.Homes, isOld)
 			t.save(name)
 		}
-		for _, h := range q.Homes {
+	}
+}
+
+// tellAll sends all statements over a new link.
+func (t *homes) tellAll(l *channels.Link) {
+	t.forgetOldDeletions()
+	for _, name := range slices.Sorted(maps.Keys(t.queues)) {
+		for _, h := range t.queues[name].Homes {
 			t.tell(l, name, h)
 		}
 	}
@@ -336,6 +356,9 @@ func (t *homes) onHome(l *channels.Link, body string) (valid bool) {
 	}
 	t.set(u.Name, u.home, l)
 	t.removeIfOrphaned(name, bridgeSteps)
+	if u.Deleted {
+		t.sweepIfDue()
+	}
 	return true
 }
 
