@@ -292,8 +292,8 @@ func (s *subscriber) markUnclaimedCopy(cl *claim) {
 		switch {
 		case st.ConnectTime <= h.ConnectTime, slices.Contains(st.Sources, s.t.liveSource()):
 		case st.Unused > producerLead && !s.t.network.Directory().AnyAway():
-			// A copy that has left for a connect which never completed stays unclaimed until the subscriber
-			// returns. The later broker cannot have delivered the messages that were sent meanwhile.
+			// A copy that has left for a connect which never completed stays unclaimed until the
+			// subscriber returns. The later broker has delivered nothing that was sent meanwhile.
 			used := s.t.rt.Wall() - st.Unused.Milliseconds()
 			d.MarkPendingUntil(used + s.t.network.ClockLeadMs() + producerLead.Milliseconds())
 		default:
