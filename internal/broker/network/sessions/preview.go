@@ -74,7 +74,9 @@ func (s *Device) openPreviews(cl *claim, before roaming.ConnectTime) (mustSubscr
 		return false
 	}
 	mayBeWanted := func(p *sessionState) bool {
-		return !s.predatesCleanStart(p) && (p.ConnectTime > before || len(s.subscriptions) == 0)
+		// A preview that has only unsubscribes has no filter that the device could repeat.
+		hasFilters := len(p.Subscriptions) > 0 && !s.predatesCleanStart(p)
+		return hasFilters && (p.ConnectTime > before || len(s.subscriptions) == 0)
 	}
 	isHiddenByOutage := s.t.directory.absentHolds(cl.ClientID, cl.Login) && s.lacksListedTopic()
 	return isHiddenByOutage || slices.ContainsFunc(s.previews.all, mayBeWanted)
