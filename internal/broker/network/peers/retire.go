@@ -66,6 +66,16 @@ func (r *row) news() News {
 	return n
 }
 
+// IsRetired reports whether a broker is retired. Unlike State, it also knows of the brokers that
+// have never had a link with this one.
+func (d *Directory) IsRetired(broker message.BrokerID) bool {
+	r := d.rows[broker]
+	if r != nil && !r.IsPeer {
+		return r.Latest.Retired && broker != d.rt.ID
+	}
+	return r.state() == network.PeerRetired
+}
+
 // HasHandedOver reports whether the latest news of a peer is that it has retired itself.
 func (d *Directory) HasHandedOver(peer message.BrokerID) bool {
 	r := d.rows[peer]

@@ -236,6 +236,13 @@ func (t *homes) withdraw(name string, q *sharedQueue, isInactive bool) {
 		q.Homes = nil
 	}
 	q.IsOwn = false
+	// Nobody can delete the queue on a retired home, so a deletion here speaks for that home too. An
+	// inactive queue is still wanted: the retired home's service may return on any broker.
+	if !isInactive {
+		q.Homes = slices.DeleteFunc(q.Homes, func(h home) bool {
+			return !h.Deleted && t.channels.Directory().IsRetired(h.Broker)
+		})
+	}
 	if wasHome && q.hasHome() {
 		t.rt.Soon(func() { t.createCopy(name) })
 	} else {
