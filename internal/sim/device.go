@@ -84,6 +84,15 @@ type deviceRequest struct {
 	done  func()
 }
 
+// filter returns the filter of a SUBSCRIBE or UNSUBSCRIBE, or "" for another packet.
+func (r *deviceRequest) filter() string {
+	if r.first != mqttSubscribe && r.first != mqttUnsubscribe {
+		return ""
+	}
+	text := r.body[3:] // after the packet id and the empty properties
+	return string(text[2 : 2+int(binary.BigEndian.Uint16(text))])
+}
+
 // Device creates a device that is not connected yet.
 func (w *World) Device(name string) *Device {
 	return &Device{w: w, name: name, received: map[uint16]bool{}}
@@ -262,6 +271,14 @@ func (d *Device) answered(c *DeviceConnection, first byte, body []byte) {
 		c.end.sendOwned(newPacket(r.first, r.body))
 	} else {
 		d.requests = slices.Delete(d.requests, i, i+1)
+	}
+	// An UNSUBACK can overtake a SUBACK that waits for other brokers. Repeating that SUBSCRIBE on the
+	// next connection would undo the UNSUBSCRIBE.
+	if r.first == mqttUnsubscribe && !refused {
+		earlier := slices.DeleteFunc(slices.Clone(d.requests[:i]), func(x *deviceRequest) bool {
+			return x.first == mqttSubscribe && x.filter() == r.filter()
+		})
+		d.requests = append(earlier, d.requests[i:]...)
 	}
 	if done != nil && !refused {
 		done()
