@@ -145,7 +145,11 @@ func (d *diary) connected(present bool) {
 		d.tell("it must subscribe again")
 		d.allowed[firstMove]++
 		visits := len(d.visits)
-		d.world.After(firstMoveTime, func() { d.hasMoved = d.hasMoved || len(d.visits) == visits })
+		d.world.After(firstMoveTime, func() {
+			// Only a filter that moves shows that the client id is one device.
+			hasRepeated := len(d.visits) == visits && len(d.wanted()) > 0
+			d.hasMoved = d.hasMoved || hasRepeated
+		})
 	default:
 		d.fault("no session", "at %v", d.world.Now())
 	}

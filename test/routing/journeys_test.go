@@ -372,8 +372,9 @@ func journeySeeds(t *testing.T) (from, to uint64) {
 }
 
 // rareJourneys unsubscribe during a partition: the last filter, and one that is subscribed again.
-// The third unsubscribes while a congested link delays its CONNACK.
-var rareJourneys = []uint64{800, 1422, 456}
+// The third unsubscribes while a congested link delays its CONNACK, and the fourth while
+// one delays its SUBACK. The last two make their first moves without a filter.
+var rareJourneys = []uint64{800, 1422, 456, 238, 57, 226}
 
 func TestAMovingDeviceGetsWhatOneBrokerWouldGiveIt(t *testing.T) {
 	playJourneys(t, false, rareJourneys)
