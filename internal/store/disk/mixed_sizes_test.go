@@ -37,8 +37,8 @@ type powerCut struct {
 	confirmed int // messages
 }
 
-// cutPowerAmongMixedSizes stores two rounds of mixedSizes, one message at a time, on the file system
-// that wrap returns. It returns the states that a power cut before each write could have left.
+// cutPowerAmongMixedSizes stores two rounds of mixedSizes, one message at a time, on the file
+// system that wrap returns. It returns the states that a power cut at each write could have left.
 func cutPowerAmongMixedSizes(t *testing.T, wrap func(vfs.FS) vfs.FS) (cuts []powerCut) {
 	t.Helper()
 	var mu sync.Mutex
