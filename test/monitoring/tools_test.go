@@ -78,6 +78,7 @@ func TestJolokiaHasWhatToolsReadFromEveryJVM(t *testing.T) {
 	}
 	s.value(invoke(brokerBean, "addQueue", "Q"))
 	s.get("/api/jolokia/read/"+queueBean+"Q/AverageEnqueueTime").expect(t, 200, `"value":0.0}`)
+	s.get("/api/jolokia/read/"+queueBean+"Q/MemoryUsagePortion").expect(t, 200, `"value":1.0}`)
 }
 
 // Hawtio's proxy adds X-Forwarded-For, and passes the browser's Origin and User-Agent on.

@@ -116,18 +116,25 @@ func (l *limitedText) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
+// decimalText returns a number with a decimal point. Jolokia's JMX adapter takes 0 for a long, and
+// then refuses it as a float or a double.
+func decimalText(f float64, bits int) string {
+	text := strconv.FormatFloat(f, 'f', -1, bits)
+	if !strings.Contains(text, ".") {
+		text += ".0"
+	}
+	return text
+}
+
 // WriteJSON writes a plain value in pieces, because the bodies of browsed messages can be large.
 func WriteJSON(j *operate.JSONWriter, value any) {
 	switch value := value.(type) {
 	case string:
 		j.String(value)
+	case float32:
+		j.Raw(decimalText(float64(value), 32))
 	case float64:
-		// Jolokia's JMX adapter takes 0 for a long, and then refuses it as a double.
-		text := strconv.FormatFloat(value, 'f', -1, 64)
-		if !strings.Contains(text, ".") {
-			text += ".0"
-		}
-		j.Raw(text)
+		j.Raw(decimalText(value, 64))
 	case object:
 		if len(value) == 0 {
 			j.Value(value)
