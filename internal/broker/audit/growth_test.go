@@ -38,3 +38,21 @@ func TestRecordsStopGrowingAQuarterAboveTheirLimit(t *testing.T) {
 	}
 	runtime.KeepAlive(r)
 }
+
+// An application without a connection pool creates a producer for each message, and so fills the
+// audit of each of its destinations.
+func TestAProducerOfFewMessagesTakesLittleMemory(t *testing.T) {
+	const producers, depth = 1 << 14, 10_000
+	const maxBytesPerProducer = 350
+	empty := liveHeapBytes()
+	p := NewProducers(producers, depth)
+	for i := range int64(producers) {
+		for n := range int64(10) {
+			p.Seen(message.MessageID{Producer: message.ProducerID{Value: i}, Sequence: n + 1}, false)
+		}
+	}
+	if got := (liveHeapBytes() - empty) / producers; got > maxBytesPerProducer {
+		t.Errorf("memory = %d bytes for each producer, want at most %d", got, maxBytesPerProducer)
+	}
+	runtime.KeepAlive(p)
+}

@@ -19,21 +19,24 @@ const MaxSequenceDrop = 1 << 20
 // fixed depth. Older numbers are unknown. A drop of more than MaxSequenceDrop resets the window, so
 // that a producer which restarts its count loses no message.
 type SequenceWindow struct {
-	high int64    // -1 if empty
-	bits []uint64 // number n is bit n % depth
+	high  int64 // -1 if empty
+	words int64 // the depth, divided by 64
+	// Number n is bit n % depth. Most producers send few messages, and a destination remembers many
+	// producers, so bits only reaches its full length when high does.
+	bits []uint64
 }
 
 // NewSequenceWindow returns an empty window, with depth rounded up to a multiple of 64.
 func NewSequenceWindow(depth int) *SequenceWindow {
-	return &SequenceWindow{high: -1, bits: make([]uint64, words(depth))}
+	return &SequenceWindow{high: -1, words: words(depth)}
 }
 
-func words(depth int) int { return (min(max(1, depth), maxDepth) + 63) / 64 }
+func words(depth int) int64 { return int64(min(max(1, depth), maxDepth)+63) / 64 }
 
 // Depth returns how many numbers the window covers.
-func (w *SequenceWindow) Depth() int { return 64 * len(w.bits) }
+func (w *SequenceWindow) Depth() int { return int(w.depth()) }
 
-func (w *SequenceWindow) depth() int64 { return int64(w.Depth()) }
+func (w *SequenceWindow) depth() int64 { return 64 * w.words }
 
 // Has reports whether a number was used. It returns false for numbers below the window.
 func (w *SequenceWindow) Has(n int64) bool {
@@ -77,11 +80,22 @@ func (w *SequenceWindow) Add(n int64) (was bool) {
 
 // raise moves the top of the window to n without recording n.
 func (w *SequenceWindow) raise(n int64) {
+	w.grow(n)
 	from := max(w.high, n-w.depth()) + 1
 	for i := from / 64; i <= n/64; i++ {
-		w.bits[i%int64(len(w.bits))] &^= within(i, from, n)
+		w.bits[i%w.words] &^= within(i, from, n)
 	}
 	w.high = n
+}
+
+// grow makes bits long enough for the numbers up to n.
+func (w *SequenceWindow) grow(n int64) {
+	length := int64(len(w.bits))
+	if needed := min(n/64+1, w.words); needed > length {
+		longer := make([]uint64, min(max(needed, 2*length), w.words))
+		copy(longer, w.bits)
+		w.bits = longer
+	}
 }
 
 // within returns the mask of the numbers [from, to] in word i, which holds the numbers from 64*i
@@ -111,14 +125,14 @@ func (w *SequenceWindow) Join(o *SequenceWindow) {
 	}
 	from := max(o.low(), w.low())
 	for i := from / 64; from <= o.high && i <= o.high/64; i++ {
-		w.bits[i%int64(len(w.bits))] |= o.bits[i%int64(len(o.bits))] & within(i, from, o.high)
+		w.bits[i%w.words] |= o.bits[i%o.words] & within(i, from, o.high)
 	}
 }
 
 // Fit returns w if it has the given depth, and otherwise a new window of that depth with the same
 // numbers. A nil window is empty.
 func (w *SequenceWindow) Fit(depth int) *SequenceWindow {
-	if w != nil && len(w.bits) == words(depth) {
+	if w != nil && w.words == words(depth) {
 		return w
 	}
 	fit := NewSequenceWindow(depth)
@@ -137,7 +151,7 @@ func (w *SequenceWindow) With(n int64, depth int) *SequenceWindow {
 
 // Clone returns a deep copy.
 func (w *SequenceWindow) Clone() *SequenceWindow {
-	return &SequenceWindow{high: w.high, bits: slices.Clone(w.bits)}
+	return &SequenceWindow{high: w.high, words: w.words, bits: slices.Clone(w.bits)}
 }
 
 // run returns the length of the run of equal bits from n downwards.
@@ -164,7 +178,7 @@ func (w *SequenceWindow) run(n int64) (length int64) {
 // the lowest used one. A window without gaps takes three to five bytes. If the runs would be larger
 // than the bitmap, a zero and the bitmap are written instead.
 func (w *SequenceWindow) Append(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(w.bits)))
+	b = binary.AppendUvarint(b, uint64(w.words))
 	b = binary.AppendUvarint(b, uint64(w.high)+1) // at most 1 << 63
 	runs := len(b)
 	for n, low, used := w.high, w.low(), true; n >= low && w.high >= 0; used = !used {
@@ -172,12 +186,12 @@ func (w *SequenceWindow) Append(b []byte) []byte {
 		if n -= length; n < low && !used {
 			break
 		}
-		if b = binary.AppendUvarint(b, uint64(length)); len(b)-runs > 8*len(w.bits) {
+		if b = binary.AppendUvarint(b, uint64(length)); int64(len(b)-runs) > 8*w.words {
 			b = append(b[:runs], 0)
 			for _, word := range w.bits {
 				b = binary.LittleEndian.AppendUint64(b, word)
 			}
-			return b
+			return append(b, make([]byte, 8*(int(w.words)-len(w.bits)))...)
 		}
 	}
 	return b
@@ -206,9 +220,10 @@ func parseWindow(rec []byte) *SequenceWindow {
 	if words == 0 || words > maxDepth/64 || above > math.MaxInt64+1 {
 		return nil
 	}
-	w := &SequenceWindow{high: int64(above - 1), bits: make([]uint64, words)}
+	w := &SequenceWindow{high: int64(above - 1), words: int64(words)}
+	w.grow(w.high)
 	if len(rec) > 0 && rec[0] == 0 {
-		if rec = rec[1:]; len(rec) != 8*len(w.bits) || w.high < 0 {
+		if rec = rec[1:]; uint64(len(rec)) != 8*words || w.high < 0 {
 			return nil
 		}
 		for i := range w.bits {
@@ -230,7 +245,7 @@ func parseWindow(rec []byte) *SequenceWindow {
 		}
 		first := n - int64(length) + 1
 		for i := first / 64; used && i <= n/64; i++ {
-			w.bits[i%int64(len(w.bits))] |= within(i, first, n)
+			w.bits[i%w.words] |= within(i, first, n)
 		}
 		n = first - 1
 	}

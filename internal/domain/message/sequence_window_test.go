@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"math"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -124,6 +125,22 @@ func TestTheUsualNumbersTakeFewBytes(t *testing.T) {
 	}
 	if rec := w.Append(nil); len(rec) > 6 {
 		t.Errorf("%d bytes: %x", len(rec), rec)
+	}
+}
+
+// The stored bitmap has the window's whole depth, even if the numbers fill only its first word.
+func TestAStoredBitmapHasTheWholeDepth(t *testing.T) {
+	w := NewSequenceWindow(128)
+	for n := int64(0); n < 64; n += 2 {
+		w.Add(n)
+	}
+	want := slices.Concat([]byte{2, 63, 0}, bytes.Repeat([]byte{0x55}, 8), make([]byte, 8))
+	if got := w.Append(nil); !bytes.Equal(got, want) {
+		t.Errorf("record = %x, want %x", got, want)
+	}
+	read, err := ParseSequenceWindow(want)
+	if err != nil || !read.Has(62) || read.Has(61) || read.Add(127) || !read.Has(0) {
+		t.Errorf("the record is read as %v, %v", read, err)
 	}
 }
 
