@@ -50,8 +50,8 @@ const writeBuffer = 16 << 20
 
 var (
 	liveHeap = &quantity{name: "live heap", unit: megabytes, fills: true, noise: writeBuffer}
-	// otherHeap is the figure that shows a small leak. Its pools and producers' windows take some
-	// millions of messages to grow from 7 MB to their 20 MB.
+	// otherHeap is the figure that shows a small leak. Its pools take some millions of messages
+	// to reach their size.
 	otherHeap = &quantity{name: "heap outside the tables", unit: megabytes, warmUp: 6e6}
 
 	disk = &quantity{name: "disk", unit: megabytes, fills: true, noise: writeBuffer}
@@ -101,6 +101,10 @@ var tables = []*quantity{
 	// Two queues of the load have message groups.
 	{name: "message groups", unit: megabytes, allocatedBy: "groups.(*order).groupOf",
 		bound: 2 * 4096 * 300, neverFull: true},
+	// Each of the load's 34 destinations remembers 1,024 producers, of which most have sent few
+	// messages. Some destinations see fewer than that until the last round.
+	{name: "producers' sequence numbers", unit: megabytes, allocatedBy: "audit.(*Producers)",
+		bound: 34 * 1024 * 400, neverFull: true},
 }
 
 var quantities = slices.Concat([]*quantity{liveHeap, otherHeap}, tables, []*quantity{disk, diskData,
