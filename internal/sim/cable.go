@@ -392,6 +392,19 @@ func (w *World) Delay(a, b string, d time.Duration) {
 	c.noteWait(0)
 }
 
+// RunWithoutDelays is Run, but suspends the effect of Delay for that time.
+func (w *World) RunWithoutDelays(d time.Duration) {
+	delays := map[*cable]time.Duration{}
+	for _, c := range w.cables {
+		delays[c] = c.delay
+		c.delay = 0
+	}
+	w.Run(d)
+	for c, delay := range delays {
+		c.delay = delay
+	}
+}
+
 // Clog holds back all traffic from one broker to another until Heal, without losing any.
 func (w *World) Clog(from, to string) {
 	c := w.cable(from, to)

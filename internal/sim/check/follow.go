@@ -114,11 +114,12 @@ const maxBacklogTime = 30 * time.Minute
 
 // fallsSilentAfterBacklog waits while the advisories that wait for bridges become fewer, and
 // reports whether the brokers fall silent then. A client that has polled leaves many advisories,
-// which take long to cross a slow link with a small prefetch.
+// which would take hours to cross a slow link with a small prefetch. The links therefore have no
+// delay during the wait.
 func (m *Monitor) fallsSilentAfterBacklog() bool {
 	deadline := m.w.Now() + maxBacklogTime
 	for left := m.pendingAdvisories(); left > 0 && m.w.Now() < deadline; {
-		m.w.Run(quietTime)
+		m.w.RunWithoutDelays(quietTime)
 		before := left
 		if left = m.pendingAdvisories(); left >= before {
 			break
