@@ -48,20 +48,14 @@ bench-requests:
 	@mkdir -p out && go test ./test/costs -v -timeout 0 -run Measure -out '$(CURDIR)/$(table)' \
 		-rows '$(ROWS)' && cat $(table)
 
-# The figures of docs/reference/benchmarks.md. Row 92 has no peers, because ActiveMQ runs out of memory.
-# Rows 1 and 9 are last, because that step fails if a peer syncs less often than it confirms.
+# The figures of docs/reference/benchmarks.md. Rows 1 and 9 are last, because that step fails if a
+# peer syncs less often than it confirms.
 bench-manual: ROUNDS ?= 5
 bench-manual:
-	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=3,5,6,7,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70,mysql
-	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
-	$(MAKE) bench TABLE=scaling ROUNDS=$(ROUNDS) ROWS=devices
-	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
+	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=5,6,7,10,11,mixed,16,17,18,20,41,51,63
 	$(MAKE) bench TABLE=floor ROUNDS=$(ROUNDS)
-	$(MAKE) bench-stored ROUNDS=1 ROWS=90,91 BACKLOG=500000 MEASURE=20s
-	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
-	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
-	cat out/bench.md $(patsubst %,out/bench-%.md,peers floor protocols scaling replicated stored large behind) >out/$@.md
+	cat out/bench.md out/bench-floor.md out/bench-peers.md >out/$@.md
 
 # Measures how many machines' load a mesh carries, and draws out/bench-mesh.svg. ROWS selects sizes
 # and loads, as in 12,mix. PEERS=none leaves ActiveMQ out. DOCS=1 renews the benchmarks page.
@@ -92,6 +86,7 @@ bench-patterns:
 	@$(call measure,Patterns,-rows '$(ROWS)' -peers '$(PEERS)' -setups '$(SETUPS)')
 
 # PEERS selects among activemq and artemis. BACKLOG=10000000 makes the backlogs of large bodies 20 GB.
+# Row 92 needs PEERS=none, because ActiveMQ runs out of memory.
 bench-stored: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-stored: MEASURE ?= 60s
 bench-stored:
