@@ -392,7 +392,8 @@ func (w *World) Delay(a, b string, d time.Duration) {
 	c.noteWait(0)
 }
 
-// RunWithoutDelays is Run, but suspends the effect of Delay for that time.
+// RunWithoutDelays advances the simulation by d, as Run does. Meanwhile the links do not have the
+// extra latency that World.Delay has given them. That latency applies again afterwards.
 func (w *World) RunWithoutDelays(d time.Duration) {
 	delays := map[*cable]time.Duration{}
 	for _, c := range w.cables {

@@ -21,8 +21,8 @@ const MaxSequenceDrop = 1 << 20
 type SequenceWindow struct {
 	high  int64 // -1 if empty
 	words int64 // the depth, divided by 64
-	// Number n is bit n % depth. Most producers send few messages, and a destination remembers many
-	// producers, so bits only reaches its full length when high does.
+	// bits records sequence number n at position n % depth. The slice starts empty and grows with the
+	// highest number, because a destination remembers many producers that have sent few messages.
 	bits []uint64
 }
 
@@ -88,7 +88,7 @@ func (w *SequenceWindow) raise(n int64) {
 	w.high = n
 }
 
-// grow makes bits long enough for the numbers up to n.
+// grow extends the slice w.bits until it can record sequence number n.
 func (w *SequenceWindow) grow(n int64) {
 	length := int64(len(w.bits))
 	if needed := min(n/64+1, w.words); needed > length {
