@@ -69,6 +69,7 @@ type plan struct {
 	shops     int
 	connector string // a key of connectors
 	retry     string // more options of the connector's URI, each after "&amp;"
+	hasOwnIDs bool   // otherwise the subscribers of all shops have the same client id
 	kind      broker.Kind
 	hub       broker.Options
 }
@@ -189,9 +190,13 @@ func (c *chain) openShop(file string) (*shop, error) {
 	if s.Broker, err = setup.Open(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
 	}
+	clientID := "till"
+	if c.plan.hasOwnIDs {
+		clientID = s.Name()
+	}
 	// On a busy machine, a process with a thousand brokers can miss its own keep-alives.
 	conn, err := client.Dial(ctx, "tcp://shop:1?wireFormat.maxInactivityDuration=0",
-		client.WithDialer(s.Dial), client.WithClientID("till"))
+		client.WithDialer(s.Dial), client.WithClientID(clientID))
 	if err != nil {
 		return s, err
 	}

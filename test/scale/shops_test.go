@@ -17,6 +17,7 @@ import (
 var (
 	spokes    = flag.Int("spokes", need.Shorten(1000, 50), "the number of shops")
 	connector = flag.String("connector", "routed", "the shops' connector: listed, one-hop or routed")
+	ownIDs    = flag.Bool("own-ids", false, "give each shop's subscriber a client id of its own")
 	outage    = flag.Duration("outage", 2*time.Second, "how long the hub stays down")
 	settle    = flag.Duration("settle", 15*time.Second, "the wait before the idle hub is measured")
 	rate      = flag.Int("rate", 750, "the load, in deliveries a second")
@@ -49,7 +50,7 @@ func TestMeasureShops(t *testing.T) {
 	if connectors[*connector] == "" || *spokes < 1 || *rate < 1 {
 		t.Fatal("-connector must be listed, one-hop or routed, and -spokes and -rate at least 1")
 	}
-	p := plan{shops: *spokes, connector: *connector, kind: broker.Hopwire}
+	p := plan{shops: *spokes, connector: *connector, hasOwnIDs: *ownIDs, kind: broker.Hopwire}
 	p.hub.Bench = true
 	switch {
 	case *profiles != "":

@@ -83,7 +83,7 @@ type Claim struct {
 	IsSeparate    bool `json:"separate,omitempty"`
 	// Will is the hash of the connection's will topic (WillTopic), or 0 if it has no will.
 	Will uint64 `json:"will,omitempty"`
-	// Ending is set if the state is Left, and the broker wants to delete the session.
+	// Ending is set if the broker wants to delete a session that has left, or to end a backlog's copy.
 	Ending *Ending `json:"ending,omitempty"`
 	// User, if set, is a user whose permission to take the session has not been checked yet. Only a
 	// session of the same user moves for such a claim.
@@ -113,6 +113,15 @@ type Connection struct {
 type Ending struct {
 	Topics []string      `json:"topics,omitempty"`
 	Age    time.Duration `json:"age,omitempty"` // the session's age on the asking broker
+	// CopyPath is set if the question is for the copy of a backlog. It is the path of that copy.
+	CopyPath []message.BrokerID `json:"copyPath,omitempty"`
+}
+
+// concerns reports whether a hub must pass a claim to a spoke that has listed the claim's client id.
+// The question for a copy concerns only the spokes on the copy's path. The other spokes have mere
+// namesakes, and each of those may be asking the same question for a copy of its own.
+func (c *Claim) concerns(spoke message.BrokerID) bool {
+	return c.Ending == nil || c.Ending.CopyPath == nil || slices.Contains(c.Ending.CopyPath, spoke)
 }
 
 func (c *Claim) valid() bool {
@@ -165,15 +174,15 @@ func (w *Network) newClaim(c *Claim) *command {
 func (w *Network) newID() uint64 { return w.rt.Rand() | 1 }
 
 // audience returns the links that get a claim. from is nil for this broker's own claim.
-func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
+func (w *Network) audience(c *Claim, from *neighbour) (to []*neighbour) {
 	for _, n := range w.flooded {
 		betweenHubs := from != nil && from.ours == listed && n.ours == listed
 		if !betweenHubs {
 			to = append(to, n)
 		}
 	}
-	for _, n := range w.byID[hashOf(clientID)] {
-		if n.isChild() {
+	for _, n := range w.byID[hashOf(c.ClientID)] {
+		if n.isChild() && (!w.isHub || c.concerns(n.Peer)) {
 			to = append(to, n)
 		}
 	}

@@ -117,7 +117,7 @@ func (w *Network) sendToAll(x *command, to []*neighbour) {
 // passClaim floods a claim, which came from a neighbour unless from is nil. If it returns true and
 // the claim is echoed, it calls done in a later event.
 func (w *Network) passClaim(x *command, from *neighbour, done func(incomplete bool)) (sent bool) {
-	audience := w.audience(x.Claim.ClientID, from)
+	audience := w.audience(x.Claim, from)
 	to := w.spread(x, audience, w.leftOut(from, x, audience))
 	d := newDetour(x, to)
 	return w.await(x, to, d, func(incomplete bool) {
@@ -125,7 +125,7 @@ func (w *Network) passClaim(x *command, from *neighbour, done func(incomplete bo
 			done(incomplete)
 			return
 		}
-		again, to := w.address(x, w.audience(x.Claim.ClientID, from), d.lost)
+		again, to := w.address(x, w.audience(x.Claim, from), d.lost)
 		again.IsCovered = false
 		again.Repeats = x.ID
 		again.ID = w.newID()

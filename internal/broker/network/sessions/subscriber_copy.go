@@ -250,6 +250,7 @@ func (c *backlogCopy) askForLateMessages() {
 	}
 	claim := s.claim()
 	claim.Ending = s.ending()
+	claim.Ending.CopyPath = c.to.Path
 	if !s.t.network.Flood(claim, echoed) {
 		c.fail()
 	}

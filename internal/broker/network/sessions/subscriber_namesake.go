@@ -130,13 +130,15 @@ func (s *subscriber) noteTwin(c *heardClaim) {
 		d.SeenOn = ""
 		d.MayBeAbandoned = false
 	}
-	r.HasTwin = true
 	if began > r.Began {
 		s.copyFor(began, c.from).isNeedless = true
 	}
-	lists.Remove(&r.UsedSince, began)
-	r.noteCopied(began)
-	s.save()
+	// Every twin answers each connect, so the record is stored only if the answer has changed it.
+	if r.noteCopied(began) || !r.HasTwin || slices.Contains(r.UsedSince, began) {
+		r.HasTwin = true
+		lists.Remove(&r.UsedSince, began)
+		s.save()
+	}
 }
 
 // usedUntil returns the last time at which a client that connects here at a given time can have
