@@ -16,7 +16,8 @@ type tills struct {
 	commands int // the claims, echoes and session messages that have crossed a link
 }
 
-// newTills starts the subscribers before the bridges, so no broker knows that they are twins.
+// newTills starts the subscribers before the bridges, so no broker knows that they are twins. A
+// subscription therefore copies its backlog to each newer one when its consumer closes.
 func newTills(t *testing.T, spokes int) *tills {
 	c := &tills{story: story{played: script.New(script.Options{})}}
 	c.played.World().Tap(func(_, _ string, cmd any) {
@@ -36,12 +37,11 @@ func newTills(t *testing.T, spokes int) *tills {
 	return c
 }
 
-// cost plays some commands and two further minutes, and counts the commands between the brokers.
-func (c *tills) cost(t *testing.T, lines string) int {
+// play plays some lines and two further minutes, and counts the commands of that time.
+func (c *tills) play(t *testing.T, lines string) {
 	c.commands = 0
 	c.add("%s; run 2m", strings.ReplaceAll(lines, "; ", "\n"))
 	c.prints(t, "")
-	return c.commands
 }
 
 func TestAnEventOfOneTwinCostsAHubAFewCommandsForEachSpoke(t *testing.T) {
@@ -54,18 +54,49 @@ func TestAnEventOfOneTwinCostsAHubAFewCommandsForEachSpoke(t *testing.T) {
 		}
 		check := func(event, lines string) {
 			const maxForEachSpoke = 30
-			if n := c.cost(t, lines); n == 0 || n > maxForEachSpoke*spokes {
-				t.Errorf("%d spokes, %s: %d commands, want 1 to %d for each spoke", spokes, event, n,
-					maxForEachSpoke)
+			c.play(t, lines)
+			if most := maxForEachSpoke * spokes; c.commands == 0 || c.commands > most {
+				t.Errorf("%d spokes, %s: %d commands, want 1 to %d", spokes, event, c.commands, most)
 			}
 		}
 		check("a spoke returns", "cut s1-hub; run 1m; heal s1-hub")
 		check("the oldest subscriber closes", "close C0")
 		check("it opens again", "sub s0 topic://T as C0 id=till durable=s")
-		c.cost(t, "close C0"+others.String()+"; send hub topic://T n=3")
+		c.play(t, "close C0"+others.String()+"; send hub topic://T n=3")
 		check("a new spoke subscribes while all others are closed",
 			"broker new; link new=hub; run 1s; sub new topic://T as New id=till durable=s")
+		// Every closed subscription copies its backlog, and New receives each message once.
 		c.add("got New")
 		c.prints(t, "New got 3: m0-m2\n")
+	}
+}
+
+// The subscriber restarts on s1, while messages for its subscription on s0 wait on a spoke.
+func TestARestartedSubscriberGetsTheMessagesThatWereStillOnTheirWay(t *testing.T) {
+	t.Parallel()
+	faults := map[string]string{ // what holds the publisher's messages up, and what ends that
+		"cut %s-hub":                  "heal %s-hub",
+		"bandwidth %s-hub bytes=1000": "bandwidth %s-hub bytes=1000000",
+	}
+	for _, spokes := range []int{4, network.HubLinks + 1} {
+		for _, publisher := range []string{"s0", "s1", "s2", "s3"} {
+			for fault, repair := range faults {
+				for _, length := range []string{"15s", "20m"} {
+					var s story
+					s.add("broker hub")
+					for i := range spokes {
+						s.add("broker s%d; link s%[1]d=hub", i)
+					}
+					s.add("run 2s; sub s2 topic://T as Twin id=C durable=s stays; run 2s")
+					s.add("sub s0 topic://T as C durable=s; run 2s; close C; run 2s")
+					s.add(fault, publisher)
+					s.add("send %s topic://T n=50 body=10000; run 10s", publisher)
+					s.add("sub s1 topic://T as C durable=s; run %s", length)
+					s.add(repair, publisher)
+					s.add("run 10m; count C Twin")
+					s.prints(t, "C got 50, 50 different\nTwin got 50, 50 different\n")
+				}
+			}
+		}
 	}
 }

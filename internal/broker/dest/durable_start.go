@@ -76,6 +76,11 @@ func (s *Durable) beganAfter(t instant) bool {
 	return known && t.mono < s.began.mono && t.wall < s.began.wall
 }
 
+// TakeEarlierMessages makes the subscription take the late messages from before its start, with the
+// redelivered flag. It is for a subscription that gets a copy of another one's backlog. Those
+// messages belong to that backlog, but may reach the other subscription after the copy has ended.
+func (s *Durable) TakeEarlierMessages() { s.takesEarlier = true }
+
 // ForgetStart makes the subscription take messages of any age. It is for a subscription that
 // continues an earlier one, perhaps on another broker.
 func (s *Durable) ForgetStart() { s.began = instant{} }

@@ -59,7 +59,7 @@ func (k *Deposit) offer(h *Binding) {
 	case h.Sub.Frozen:
 	case why != "":
 		h.Sub.Dest.Reasons[why]++
-	case h.Sub.beganAfter(k.published):
+	case h.Sub.beganAfter(k.published) && !h.Sub.takesEarlier:
 		h.Sub.Dest.Reasons[message.BeforeSubscription]++
 		if c := h.Sub.Consumer; c != nil {
 			h.Topic.r.hooks.Retainer.Predates(c, Target{h.Topic, k.Message})
@@ -103,7 +103,8 @@ func (k *Deposit) Add(h *Binding) {
 		k.staged.entries = append(k.staged.entries, Ref{d, e})
 	}
 	s.added(e, k.log, k.Waiter)
-	if s.isDepositInGap(k) {
+	mayBeCopied := s.takesEarlier && s.beganAfter(k.published)
+	if mayBeCopied || s.isDepositInGap(k) {
 		d.MarkRedelivered(e)
 	}
 	if k.staged != nil {

@@ -113,19 +113,28 @@ type Connection struct {
 type Ending struct {
 	Topics []string      `json:"topics,omitempty"`
 	Age    time.Duration `json:"age,omitempty"` // the session's age on the asking broker
-	// CopyPath is set if the question is for the copy of a backlog. It is the path of that copy.
+	// CopyPath is set if the question is for the copy of a backlog. It begins with a neighbour of the
+	// asking broker, and ends with the broker that gets the copy.
 	CopyPath []message.BrokerID `json:"copyPath,omitempty"`
 }
 
-// concerns reports whether a hub must pass a claim to a spoke that has listed the claim's client id.
-// The question for a copy concerns only the spokes on the copy's path. The other spokes have mere
-// namesakes, and each of those may be asking the same question for a copy of its own.
+// concerns reports whether a claim must be passed to a spoke that has listed the claim's client id.
+// The question for a copy concerns only the spokes on the copy's path. What another spoke still has
+// to send passes this broker later, and so reaches the new subscription without the copy.
 func (c *Claim) concerns(spoke message.BrokerID) bool {
-	return c.Ending == nil || c.Ending.CopyPath == nil || slices.Contains(c.Ending.CopyPath, spoke)
+	return len(c.copyPath()) == 0 || slices.Contains(c.copyPath(), spoke)
+}
+
+func (c *Claim) copyPath() []message.BrokerID {
+	if c.Ending == nil {
+		return nil
+	}
+	return c.Ending.CopyPath
 }
 
 func (c *Claim) valid() bool {
 	return c.ClientID != "" && c.ConnectTime.Valid() && c.Born.Valid() && c.Namesake.Valid() &&
+		len(c.copyPath()) <= maxHops &&
 		slices.Contains([]State{Connecting, Connected, Offline, Left, Ended}, c.State)
 }
 
@@ -182,7 +191,7 @@ func (w *Network) audience(c *Claim, from *neighbour) (to []*neighbour) {
 		}
 	}
 	for _, n := range w.byID[hashOf(c.ClientID)] {
-		if n.isChild() && (!w.isHub || c.concerns(n.Peer)) {
+		if n.isChild() && c.concerns(n.Peer) {
 			to = append(to, n)
 		}
 	}

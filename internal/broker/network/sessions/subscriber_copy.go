@@ -18,8 +18,12 @@ import (
 // older subscription keeps its messages, so the copies have the redelivered flag.
 //
 // Only messages from before the older broker heard of the new subscription are copied; later ones
-// reach the new subscription directly. Such a message may still be on its way to the older broker.
-// So the copy is repeated in rounds, until two echoes in a row show that none is (objection.go).
+// reach the new subscription directly. An earlier message may still be on its way:
+//
+//   - If it arrives at the new subscription's broker after the request, that subscription takes it,
+//     although the message is older than the subscription.
+//   - If it has passed that broker before, it is on its way to the older broker. So the copy is
+//     repeated in rounds, until two echoes in a row find no such message (objection.go).
 
 const (
 	// roundPause is the time between two looks for messages that have arrived late.
@@ -76,6 +80,7 @@ func (s *subscriber) askForCopy(c *heardClaim) {
 	}
 	s.beginSuccession(d, jmsFilter)
 	s.endSuccessionLater(d)
+	d.TakeEarlierMessages()
 	request := &copyRequest{Began: r.Began, To: successor{ID: d.Dest.ID, Key: d.Successor.Key}}
 	if c.from.HasTTL() {
 		for _, p := range t.network.Directory().Peers(network.PeerLinked, network.PeerAway) {
@@ -233,7 +238,7 @@ func (c *backlogCopy) round() {
 	})
 }
 
-// askForLateMessages asks the other brokers whether messages are on their way to this broker.
+// askForLateMessages asks whether messages are still on their way to this broker.
 func (c *backlogCopy) askForLateMessages() {
 	s, copier := c.s, c.copier
 	echoed := func(incomplete bool) {

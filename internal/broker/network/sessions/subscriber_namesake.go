@@ -133,8 +133,9 @@ func (s *subscriber) noteTwin(c *heardClaim) {
 	if began > r.Began {
 		s.copyFor(began, c.from).isNeedless = true
 	}
+	isNewlyCopied := r.noteCopied(began)
 	// Every twin answers each connect, so the record is stored only if the answer has changed it.
-	if r.noteCopied(began) || !r.HasTwin || slices.Contains(r.UsedSince, began) {
+	if isNewlyCopied || !r.HasTwin || slices.Contains(r.UsedSince, began) {
 		r.HasTwin = true
 		lists.Remove(&r.UsedSince, began)
 		s.save()
