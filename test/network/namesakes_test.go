@@ -100,3 +100,18 @@ func TestARestartedSubscriberGetsTheMessagesThatWereStillOnTheirWay(t *testing.T
 		}
 	}
 }
+
+// With a TTL of 1, what a spoke sends to the old hub reaches the new hub only with the copy.
+func TestACopyBetweenTwoHubsWaitsForTheSpokeOfATwin(t *testing.T) {
+	t.Parallel()
+	var s story
+	s.add("broker old; broker new; link old=new ttl=1")
+	for i := range network.HubLinks + 1 {
+		s.add("broker s%d; link s%[1]d=old name=old ttl=1; link s%[1]d=new name=new ttl=1", i)
+	}
+	s.add("run 2s; sub s0 topic://T as Twin id=C durable=s stays; run 2s")
+	s.add("sub old topic://T as C durable=s; run 2s; close C; run 2s")
+	s.add("bandwidth s0-old bytes=1000; send s0 topic://T n=50 body=10000; run 10s")
+	s.add("sub new topic://T as C durable=s; run 20m; count C Twin")
+	s.prints(t, "C got 50, 50 different\nTwin got 50, 50 different\n")
+}

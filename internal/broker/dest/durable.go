@@ -72,9 +72,9 @@ type Durable struct {
 	owner    *access.Owner // may be nil; see durable_owner.go
 	gap      historyGap    // see durable_gap.go
 	spares   spares        // see durable_spare.go
+	renamed  bool
 
 	takesEarlier bool // see TakeEarlierMessages
-	renamed  bool
 
 	holds        int    // see Hold
 	whenReleased func() // may be nil

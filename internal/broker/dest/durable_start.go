@@ -8,7 +8,8 @@ import (
 )
 
 // A peer's stored message can arrive long after it was published. A subscription that has begun
-// meanwhile does not get it, just as on one broker. Any doubt is resolved by delivering.
+// meanwhile does not get it, just as on one broker, unless it continues or copies an earlier
+// subscription. Any doubt is resolved by delivering.
 //
 // The message brings its age, which only monotonic clocks have measured, so a wrong wall clock does
 // not make it older. The start of a subscription is in memory only: after a restart, no clock says
@@ -76,9 +77,9 @@ func (s *Durable) beganAfter(t instant) bool {
 	return known && t.mono < s.began.mono && t.wall < s.began.wall
 }
 
-// TakeEarlierMessages makes the subscription take the late messages from before its start, with the
-// redelivered flag. It is for a subscription that gets a copy of another one's backlog. Those
-// messages belong to that backlog, but may reach the other subscription after the copy has ended.
+// TakeEarlierMessages makes the subscription take late messages of any age, with the redelivered
+// flag. It is for a subscription that gets a copy of another one's backlog. A late message may
+// belong to that backlog, and yet reach the other subscription only after the copy has ended.
 func (s *Durable) TakeEarlierMessages() { s.takesEarlier = true }
 
 // ForgetStart makes the subscription take messages of any age. It is for a subscription that

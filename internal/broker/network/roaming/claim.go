@@ -118,11 +118,13 @@ type Ending struct {
 	CopyPath []message.BrokerID `json:"copyPath,omitempty"`
 }
 
-// concerns reports whether a claim must be passed to a spoke that has listed the claim's client id.
-// The question for a copy concerns only the spokes on the copy's path. What another spoke still has
-// to send passes this broker later, and so reaches the new subscription without the copy.
-func (c *Claim) concerns(spoke message.BrokerID) bool {
-	return len(c.copyPath()) == 0 || slices.Contains(c.copyPath(), spoke)
+// concerns reports whether a claim must be passed to a neighbour that has listed its client id. The
+// question for a copy leaves out the spokes off the copy's path, or a hub's work would grow with
+// the cube of the number of namesakes. A spoke has no other peer. It sends all its messages through
+// this broker, which also forwards them to the new subscription.
+func (c *Claim) concerns(n *neighbour) bool {
+	path := c.copyPath()
+	return len(path) == 0 || slices.Contains(path, n.Peer) || !n.LeadsToSpoke()
 }
 
 func (c *Claim) copyPath() []message.BrokerID {
@@ -191,7 +193,7 @@ func (w *Network) audience(c *Claim, from *neighbour) (to []*neighbour) {
 		}
 	}
 	for _, n := range w.byID[hashOf(c.ClientID)] {
-		if n.isChild() && c.concerns(n.Peer) {
+		if n.isChild() && c.concerns(n) {
 			to = append(to, n)
 		}
 	}

@@ -22,8 +22,9 @@ import (
 //
 //   - If it arrives at the new subscription's broker after the request, that subscription takes it,
 //     although the message is older than the subscription.
-//   - If it has passed that broker before, it is on its way to the older broker. So the copy is
-//     repeated in rounds, until two echoes in a row find no such message (objection.go).
+//   - Otherwise it reaches only the older broker: it has passed the new subscription's broker
+//     before the request, or takes another route. So the copy is repeated in rounds, until two
+//     echoes in a row find no such message (objection.go).
 
 const (
 	// roundPause is the time between two looks for messages that have arrived late.
