@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// tills is a hub whose spokes each have a durable subscriber, all with the same client id.
+// tills is a network of hubs whose spokes each have a durable subscriber, all with the same client id.
 type tills struct {
 	story
 	commands int // the claims, echoes and session messages that have crossed a link
@@ -18,19 +18,23 @@ type tills struct {
 
 // newTills starts the subscribers before the bridges, so no broker knows that they are twins. A
 // subscription therefore copies its backlog to each newer one when its consumer closes.
-func newTills(t *testing.T, spokes int) *tills {
+func newTills(t *testing.T, spokes int, hubs ...string) *tills {
 	c := &tills{story: story{played: script.New(script.Options{})}}
 	c.played.World().Tap(func(_, _ string, cmd any) {
 		if x, ok := cmd.(*message.ControlCommand); ok && strings.Contains(x.Command, "failover ") {
 			c.commands++
 		}
 	})
-	c.add("broker hub")
+	for _, hub := range hubs {
+		c.add("broker %s", hub)
+	}
 	for i := range spokes {
 		c.add("broker s%d; sub s%[1]d topic://T as C%[1]d id=till durable=s; run 10ms", i)
 	}
 	for i := range spokes {
-		c.add("link s%d=hub; run 100ms", i)
+		for _, hub := range hubs {
+			c.add("link s%d=%s name=%[2]s; run 100ms", i, hub)
+		}
 	}
 	c.add("run 1m")
 	c.prints(t, "")
@@ -47,7 +51,7 @@ func (c *tills) play(t *testing.T, lines string) {
 func TestAnEventOfOneTwinCostsAHubAFewCommandsForEachSpoke(t *testing.T) {
 	t.Parallel()
 	for _, spokes := range []int{2 * network.HubLinks, 4 * network.HubLinks} {
-		c := newTills(t, spokes)
+		c := newTills(t, spokes, "hub")
 		var others strings.Builder
 		for i := range spokes - 1 {
 			fmt.Fprintf(&others, " C%d", i+1)
@@ -68,6 +72,17 @@ func TestAnEventOfOneTwinCostsAHubAFewCommandsForEachSpoke(t *testing.T) {
 		// Every closed subscription copies its backlog, and New receives each message once.
 		c.add("got New")
 		c.prints(t, "New got 3: m0-m2\n")
+	}
+}
+
+// A spoke with two hubs must be asked before any copy ends, so the copies share their floods.
+func TestATwinThatClosesCostsTwoHubsAFewCommandsForEachSpoke(t *testing.T) {
+	t.Parallel()
+	const spokes, maxForEachSpoke = 2 * network.HubLinks, 50
+	c := newTills(t, spokes, "east", "west")
+	c.play(t, "close C0")
+	if most := maxForEachSpoke * spokes; c.commands == 0 || c.commands > most {
+		t.Errorf("%d commands, want 1 to %d", c.commands, most)
 	}
 }
 

@@ -113,9 +113,21 @@ type Connection struct {
 type Ending struct {
 	Topics []string      `json:"topics,omitempty"`
 	Age    time.Duration `json:"age,omitempty"` // the session's age on the asking broker
-	// CopyPath is set if the question is for the copy of a backlog. It begins with a neighbour of the
-	// asking broker, and ends with the broker that gets the copy.
+	// CopyPath, if the question is for copies of a backlog, has the brokers on the copies' paths.
 	CopyPath []message.BrokerID `json:"copyPath,omitempty"`
+}
+
+// LimitTo sets CopyPath for the copies that take some routes. If the routes have too many brokers
+// for one command, CopyPath stays empty, and all brokers are asked.
+func (e *Ending) LimitTo(routes []Route) {
+	var brokers []message.BrokerID
+	for _, r := range routes {
+		brokers = append(brokers, r.Path...)
+	}
+	slices.Sort(brokers)
+	if brokers = slices.Compact(brokers); len(brokers) <= maxHops {
+		e.CopyPath = brokers
+	}
 }
 
 // concerns reports whether a claim must be passed to a neighbour that has listed its client id. The

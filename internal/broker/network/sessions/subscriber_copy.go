@@ -24,7 +24,7 @@ import (
 //     although the message is older than the subscription.
 //   - Otherwise it reaches only the older broker: it has passed the new subscription's broker
 //     before the request, or takes another route. So the copy is repeated in rounds, until two
-//     echoes in a row find no such message (objection.go).
+//     echoes in a row find no such message (subscriber_copy_end.go).
 
 const (
 	// roundPause is the time between two looks for messages that have arrived late.
@@ -237,29 +237,6 @@ func (c *backlogCopy) round() {
 			c.askForLateMessages()
 		}
 	})
-}
-
-// askForLateMessages asks whether messages are still on their way to this broker.
-func (c *backlogCopy) askForLateMessages() {
-	s, copier := c.s, c.copier
-	echoed := func(incomplete bool) {
-		if c.copier != copier { // the copy has ended meanwhile
-			return
-		}
-		c.echoes++
-		c.echoAt = s.t.rt.Mono() + copyMargin
-		if incomplete {
-			c.echoes = 0
-			c.echoAt += s.t.cfg.FollowTimeout
-		}
-		c.round()
-	}
-	claim := s.claim()
-	claim.Ending = s.ending()
-	claim.Ending.CopyPath = c.to.Path
-	if !s.t.network.Flood(claim, echoed) {
-		c.fail()
-	}
 }
 
 func (c *backlogCopy) finish() {

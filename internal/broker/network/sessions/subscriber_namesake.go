@@ -43,6 +43,8 @@ type namesakes struct {
 	mayBeUnheard bool
 	// newer has the namesakes that may need this session's backlog, by their brokers.
 	newer map[message.BrokerID]*backlogCopy
+	// late is shared by the copies in newer.
+	late lateQuery
 	// metBy is the Number of the connection for which the answers were last evaluated.
 	metBy uint64
 	// copyEnd ends the detection of duplicate copies.
