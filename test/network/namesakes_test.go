@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// tills is a network of hubs whose spokes each have a durable subscriber, all with the same client id.
+// tills is a network whose spokes each have a durable subscriber, all with the same client id.
 type tills struct {
 	story
 	commands int // the claims, echoes and session messages that have crossed a link
@@ -19,7 +19,7 @@ type tills struct {
 // newTills starts the subscribers before the bridges, so no broker knows that they are twins. A
 // subscription therefore copies its backlog to each newer one when its consumer closes.
 func newTills(t *testing.T, spokes int, hubs ...string) *tills {
-	c := &tills{story: story{played: script.New(script.Options{})}}
+	c := &tills{played: script.New(script.Options{})}
 	c.played.World().Tap(func(_, _ string, cmd any) {
 		if x, ok := cmd.(*message.ControlCommand); ok && strings.Contains(x.Command, "failover ") {
 			c.commands++
