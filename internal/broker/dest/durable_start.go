@@ -77,9 +77,10 @@ func (s *Durable) beganAfter(t instant) bool {
 	return known && t.mono < s.began.mono && t.wall < s.began.wall
 }
 
-// TakeEarlierMessages makes the subscription take late messages of any age, with the redelivered
-// flag. It is for a subscription that gets a copy of another one's backlog. A late message may
-// belong to that backlog, and yet reach the other subscription only after the copy has ended.
+// TakeEarlierMessages makes the subscription accept a peer's messages even if they were published
+// before the subscription began. Such messages get the redelivered flag. Call it when the backlog
+// of a subscription on another broker is copied here: a delayed message may reach that broker
+// after the copy has ended, and the subscriber would then miss the message.
 func (s *Durable) TakeEarlierMessages() { s.takesEarlier = true }
 
 // ForgetStart makes the subscription take messages of any age. It is for a subscription that

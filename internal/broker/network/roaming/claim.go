@@ -113,12 +113,13 @@ type Connection struct {
 type Ending struct {
 	Topics []string      `json:"topics,omitempty"`
 	Age    time.Duration `json:"age,omitempty"` // the session's age on the asking broker
-	// CopyPath, if the question is for copies of a backlog, has the brokers on the copies' paths.
+	// CopyPath is set if the asking broker is copying a backlog to other brokers. It lists the brokers
+	// that those copies pass or reach. A spoke that is not in the list is not asked.
 	CopyPath []message.BrokerID `json:"copyPath,omitempty"`
 }
 
-// LimitTo sets CopyPath for the copies that take some routes. If the routes have too many brokers
-// for one command, CopyPath stays empty, and all brokers are asked.
+// LimitTo sets CopyPath to the brokers on the given routes. If there are more than maxHops such
+// brokers, CopyPath stays empty, and no spoke is left out.
 func (e *Ending) LimitTo(routes []Route) {
 	var brokers []message.BrokerID
 	for _, r := range routes {
@@ -130,10 +131,10 @@ func (e *Ending) LimitTo(routes []Route) {
 	}
 }
 
-// concerns reports whether a claim must be passed to a neighbour that has listed its client id. The
-// question for a copy leaves out the spokes off the copy's path, or a hub's work would grow with
-// the cube of the number of namesakes. A spoke has no other peer. It sends all its messages through
-// this broker, which also forwards them to the new subscription.
+// concerns reports whether a claim must be passed to a neighbour that has listed its client id.
+// The only exception is a spoke (a broker without other peers) that Ending.CopyPath does not list.
+// Such a spoke sends all its messages through this broker, which forwards them to the new
+// subscription anyway. If every copy asked every spoke, a hub with n namesakes would do n³ work.
 func (c *Claim) concerns(n *neighbour) bool {
 	path := c.copyPath()
 	return len(path) == 0 || slices.Contains(path, n.Peer) || !n.LeadsToSpoke()

@@ -17,14 +17,15 @@ import (
 // asks again at each claim of that namesake, until it has stored that the copy is complete. The
 // older subscription keeps its messages, so the copies have the redelivered flag.
 //
-// Only messages from before the older broker heard of the new subscription are copied; later ones
-// reach the new subscription directly. An earlier message may still be on its way:
+// Only messages from before the original subscription's broker heard of the new subscription are
+// copied. Later messages reach the new subscription directly. A message that must be copied may
+// still be crossing the network when the copy is requested:
 //
-//   - If it arrives at the new subscription's broker after the request, that subscription takes it,
-//     although the message is older than the subscription.
-//   - Otherwise it reaches only the older broker: it has passed the new subscription's broker
-//     before the request, or takes another route. So the copy is repeated in rounds, until two
-//     echoes in a row find no such message (subscriber_copy_end.go).
+//   - If the message then arrives at the new subscription's broker, the new subscription takes it,
+//     although the message was published before that subscription began.
+//   - The message may have passed that broker already, or take another route. Then it reaches only
+//     the original subscription. So the copy is repeated in rounds, until two echoes in a row find
+//     no such message (subscriber_copy_end.go).
 
 const (
 	// roundPause is the time between two looks for messages that have arrived late.

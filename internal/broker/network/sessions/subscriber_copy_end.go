@@ -22,7 +22,8 @@ type waitingCopy struct {
 
 func (w waitingCopy) hasEnded() bool { return w.backlog.copier != w.copier }
 
-// askForLateMessages calls onEcho with the result of a flood that begins now or later.
+// askForLateMessages asks the other brokers whether messages for the backlog are still on their
+// way, and calls onEcho with the answer. If a query is already open, the copy waits for the next.
 func (c *backlogCopy) askForLateMessages() {
 	q := &c.s.namesakes.late
 	q.waiting = append(q.waiting, waitingCopy{c, c.copier})
