@@ -7,7 +7,7 @@
 # The console is http://127.0.0.1:8161, for the user admin.
 services:
   mq:
-    image: ${MQ_IMAGE:-hopwire:0.10.0}
+    image: ${MQ_IMAGE:-hopwire:0.11.0}
     # The image has a health check of its own. One that runs curl would fail.
     environment:
       ACTIVEMQ_CONNECTION_USER: app
@@ -25,7 +25,7 @@ services:
 
   # Put your application here. This one sends a message and ends.
   app:
-    image: ${MQ_IMAGE:-hopwire:0.10.0}
+    image: ${MQ_IMAGE:-hopwire:0.11.0}
     command: [hopwire, send, orders, hello, "--brokerUrl=tcp://mq:61616", --user=app,
       "--password=${MQ_PASSWORD}"]
     healthcheck:

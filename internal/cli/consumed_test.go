@@ -154,10 +154,10 @@ func TestAnOperatorFindsAndReplaysConsumedOrders(t *testing.T) {
 	})
 }
 
-func TestABrokerThatCannotKeepIsNeverTakenToHaveAnswered(t *testing.T) {
+func TestConsumedMessagesAreFoundOnBothReleasesFromEither(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	old, binary := newKeeper(t, "old", ""), released.Binary(t)
+	old, binary := newKeeper(t, "old", keepOrders), released.Binary(t)
 	old.Become(broker.Hopwire, func() *exec.Cmd {
 		cmd := exec.Command(binary, "start", filepath.Join(old.Dir(), "activemq.xml"), "--http", old.http)
 		cmd.Env = rundir.Environ(t)
@@ -177,34 +177,17 @@ func TestABrokerThatCannotKeepIsNeverTakenToHaveAnswered(t *testing.T) {
 	repeatUntil(t, exitDone, `: 1 consumed message\n`,
 		always("browse", "orders", "--consumed", "--count", "-b", "a"))
 	old.WaitConsumers("orders", 0, time.Minute)
-	expect(t, exitDone, ``, "send", "orders", "waiting", "-b", "old")
-
-	const cannot = `broker old: its version of Hopwire cannot keep or search [^\n]*\n\z`
-	const refused, lacksOld = `\Ahopwire: ` + cannot, `^hopwire: incomplete: ` + cannot
-	file := filepath.Join(t.TempDir(), "consumed.jsonl")
-	for _, entry := range []string{"-b old", "-b old --all-brokers", "--url http://" + old.http} {
-		expectSteps(t, []commandStep{
-			{exitUnavailable, "browse orders --consumed " + entry, refused},
-			{exitUnavailable, "browse orders --consumed --count " + entry, refused},
-			{exitUnavailable, "browse orders --consumed --json " + entry, refused},
-			{exitUnavailable, "browse orders --consumed --export " + file + " " + entry, refused},
-			{exitUnavailable, "browse orders --anywhere " + entry, `^hopwire: ` + cannot},
-		})
-	}
 	expectSteps(t, []commandStep{
-		{exitUnavailable, "copy orders copies --consumed -b old", refused},
-		{exitFailed, "copy orders copies --consumed -b old --all-brokers", `lacks an option.*consumed`},
-		{exitUnavailable, "browse orders --consumed -b a --all-brokers",
-			`: 1 consumed message\n.*` + lacksOld},
-		{exitUnavailable, "browse orders --consumed -b a --all-brokers --count",
-			`: 1 consumed message\n.*` + lacksOld},
-		{exitUnavailable, "browse orders --anywhere -b a --all-brokers", `: 2 messages\n.*` + lacksOld},
-		{exitUnavailable, "copy orders copies --consumed -b a --all-brokers",
-			`: 1 consumed message copied.*` + lacksOld},
+		{exitDone, "send orders consumed -b old", ``},
+		{exitDone, "consumer orders -b old --limit=1 " + patiently, `received 1`},
 	})
-	a.ask(http.StatusUnprocessableEntity, `body.consumed`, "/api/v1/at/old/messages/apply",
-		`{"queue":"orders","action":"copy","to":"copies","consumed":true}`)
-	if n := old.Queue("copies").Size; n != 0 {
-		t.Errorf("the old broker has copied %d waiting messages", n)
+	repeatUntil(t, exitDone, `: 1 consumed message\n`,
+		always("browse", "orders", "--consumed", "--count", "-b", "old"))
+	for _, entry := range []string{"-b a", "-b old", "--url http://" + old.http} {
+		expectSteps(t, []commandStep{
+			{exitDone, "browse orders --consumed --all-brokers " + entry, `: 2 consumed messages`},
+			{exitDone, "copy orders copies --consumed --all-brokers " + entry,
+				`2 consumed messages copied`},
+		})
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 // Version is Hopwire's version. The chart and the changelog repeat it, and a release's tag must
 // agree with it.
-const Version = "0.10.0"
+const Version = "0.11.0"
 
 // ErrRefused is wrapped by the error for a configuration that would be unsafe to run, for example
 // because a security setting is not supported.

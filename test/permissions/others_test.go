@@ -34,9 +34,7 @@ func installRelease(t *testing.T, b *broker.Broker, flags []string) {
 	})
 }
 
-const ignoresLimits = "ignores the permissions of operators"
-
-func TestAPeerOfTheLastReleaseShowsAnOperatorOnlyItsFigures(t *testing.T) {
+func TestAPeerOfTheLastReleaseObeysAnOperatorsPermissions(t *testing.T) {
 	need.Slow(t)
 	plugins := logins + authorization(teams)
 	flags, url := httpFlags(t)
@@ -47,12 +45,11 @@ func TestAPeerOfTheLastReleaseShowsAnOperatorOnlyItsFigures(t *testing.T) {
 	b := &node{t: t, url: url, address: old.URL()}
 	a := startBeside(t, b, plugins)
 	b.connect("b").send("blue.orders", message(secret))
-	b.wantTexts("ray", "blue.orders", secret) // so the test could fail
 
 	a.expect("root", api+"/all/messages?queue=blue.orders", "", ok, secret)
 	a.expect("ray", api+"/all/destination?name=blue.orders", "", ok, `"complete":true.*"size":1`)
-	a.expect("ray", api+"/at/b/messages?queue=blue.orders", "", denied, ignoresLimits)
-	a.expect("ray", api+"/at/b/destinations/purge", `{"name":"blue.orders"}`, denied, ignoresLimits)
+	a.expect("ray", api+"/at/b/messages?queue=blue.orders", "", denied, "permission read")
+	a.expect("ray", api+"/at/b/destinations/purge", `{"name":"blue.orders"}`, denied, "read and admin")
 	requests := distinct(apiRequests(a, planted{messageID: "x"}))
 	for route, answer := range leaking(a, "ray", requests) {
 		t.Errorf("ray finds a secret with %s: %s", route, answer)
@@ -125,6 +122,6 @@ func TestASlavePassesThePermissionsOnToItsMaster(t *testing.T) {
 	promote(old)
 	n.wantTexts("root", "blue.orders", secret)
 	n.expect("ray", api+"/destination?name=blue.orders", "", ok, `"size":1`)
-	n.expect("ray", api+"/messages?queue=blue.orders", "", denied, ignoresLimits)
-	n.expect("ray", "/api/control/master/dead-letters?queue=blue.orders", "", denied, ignoresLimits)
+	n.expect("ray", api+"/messages?queue=blue.orders", "", denied, "permission read")
+	n.expect("ray", "/api/control/master/purge?queue=blue.orders", "-", denied, "read and admin")
 }

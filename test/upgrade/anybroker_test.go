@@ -7,7 +7,6 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// With default settings, a subscription moves or is copied only between brokers of this tree.
 func TestMoversAndTwinsLoseNothingThroughAnUpgradeAndItsRollback(t *testing.T) {
 	t.Parallel()
 	inBothRoles(t, settings{}, func(t *testing.T, p *pair) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,26 +61,7 @@ func expectKept(t *testing.T, b *broker.Broker, n int) {
 	})
 }
 
-// expectOnlyWaiting reads every queue of a broker.
-func expectOnlyWaiting(t *testing.T, b *broker.Broker) {
-	t.Helper()
-	session, leave := connect(t, b.URL())
-	defer leave()
-	ctx := deadline(t)
-	last := must.Get(session.Producer(ctx, client.Queue("orders")))(t)
-	must.OK(t, last.Send(ctx, client.NewText("last")))
-	all := must.Get(session.Consumer(ctx, client.Queue(">")))(t)
-	var got []string
-	for !slices.Contains(got, "last") {
-		text, _ := must.Get(all.Receive(ctx))(t).Text()
-		got = append(got, text)
-	}
-	if !slices.Equal(got, []string{"waiting", "last"}) {
-		t.Errorf("a consumer of all queues gets %q", got)
-	}
-}
-
-func TestEachStoreKeepsConsumedMessagesAndTheReleaseDeliversNone(t *testing.T) {
+func TestEachStoreKeepsConsumedMessagesThroughARollbackAndAnUpgrade(t *testing.T) {
 	t.Parallel()
 	const lease = 2 * time.Second
 	for name, newStore := range map[string]func(*testing.T) *broker.Database{
@@ -114,32 +94,31 @@ func TestEachStoreKeepsConsumedMessagesAndTheReleaseDeliversNone(t *testing.T) {
 			expectKept(t, second, batch)
 			second.Kill9()
 
-			configure(t, second, keepConsumed, "")
 			installRelease(t, second)
 			start(second)
-			expectOnlyWaiting(t, second)
+			expectKept(t, second, batch)
+			consumeOrders(t, second.URL(), batch)
 
 			installThisTree(second)
-			configure(t, second, `queue="orders"`, `queue="orders"`+keepConsumed)
 			start(second)
-			expectKept(t, second, 0)
+			expectKept(t, second, 2*batch-1) // one of the consumed messages was the waiting one
 		})
 	}
 }
 
-func TestAGroupKeepsConsumedMessagesAndAnOldMasterDeliversNone(t *testing.T) {
+func TestAGroupKeepsConsumedMessagesUnderAMasterOfEitherVersion(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t)
-	for _, b := range g.Members[:2] {
+	for _, b := range g.Members {
 		configure(t, b, `queue="&gt;"`, `queue="&gt;"`+keepConsumed)
-		g.upgrade(b)
 	}
+	g.upgrade(g.Members[0])
+	g.upgrade(g.Members[1])
+	g.downgrade(g.Members[2]) // only so that it reads its file again
 	g.promote(g.Members[0])
 	consumeOrders(t, g.Members[0].URL(), batch)
-	g.promote(g.Members[1])
-	expectKept(t, g.Members[1], batch)
-	g.promote(g.Members[2])
-	expectOnlyWaiting(t, g.Members[2])
-	g.promote(g.Members[0])
-	expectKept(t, g.Members[0], 0)
+	for _, i := range []int{1, 2, 0} {
+		g.promote(g.Members[i])
+		expectKept(t, g.Members[i], batch)
+	}
 }

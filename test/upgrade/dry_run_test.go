@@ -14,7 +14,7 @@ import (
 )
 
 // After a package upgrade, the commands are newer than the broker until that is restarted.
-func TestTheReleaseRefusesADryRunAndChangesNothing(t *testing.T) {
+func TestADryRunChangesNothingOnTheRelease(t *testing.T) {
 	t.Parallel()
 	b := broker.New(t, broker.Hopwire, broker.Options{Persistent: true})
 	binary, address := released.Binary(t), fmt.Sprint("127.0.0.1:", broker.FreePort(t))
@@ -33,13 +33,10 @@ func TestTheReleaseRefusesADryRunAndChangesNothing(t *testing.T) {
 		return out, err == nil
 	})
 
-	for _, command := range []string{"purge orders --dry-run", "move orders other --dry-run",
-		"move orders other --rate=1"} {
+	for _, command := range []string{"purge orders --dry-run", "move orders other --dry-run"} {
 		for _, where := range []string{byName, byURL, byURL + " --all-brokers"} {
 			out, err := hopwire(t, b, strings.Fields(command+" "+where)...)
-			isClear := strings.Contains(out, "version of Hopwire lacks") &&
-				strings.Contains(out, "upgrade it") && strings.Count(out, "\n") == 1
-			if err == nil || !isClear {
+			if err != nil || !strings.Contains(out, "1 message") {
 				t.Errorf("%s %s: %v\n%s", command, where, err, out)
 			}
 		}

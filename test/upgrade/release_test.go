@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/released"
+	"hopwire/test/kit/rundir"
 )
 
 // settings are what a test adds to the file of each broker.
@@ -24,6 +25,7 @@ func installRelease(t *testing.T, b *broker.Broker) {
 	b.Become(broker.Hopwire, func() *exec.Cmd {
 		cmd := exec.Command(binary, "start", filepath.Join(b.Dir(), "activemq.xml"))
 		cmd.Dir = b.Dir()
+		cmd.Env = rundir.Environ(t)
 		return cmd
 	})
 }

@@ -44,7 +44,7 @@ func (n *node) awaitVersion(t *testing.T, want string) {
 	})
 }
 
-func TestAMeshLosesNothingInARollingUpgrade(t *testing.T) {
+func TestAMeshLosesNothingInARollingUpgradeAndItsRollback(t *testing.T) {
 	t.Parallel()
 	m := newLargeMesh(t, 3)
 	m.awaitLinks(m.nodes...)
@@ -54,6 +54,13 @@ func TestAMeshLosesNothingInARollingUpgrade(t *testing.T) {
 		n.installThisTree()
 		m.awaitLinks(m.nodes...)
 		n.awaitVersion(t, server.Version)
+		m.advance()
+	}
+	for _, n := range m.nodes {
+		n.Stop()
+		n.installRelease(t)
+		m.awaitLinks(m.nodes...)
+		n.awaitVersion(t, released.Version)
 		m.advance()
 	}
 	expectVerdict(t, m.finish(), verify.Passed)

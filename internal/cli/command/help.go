@@ -361,7 +361,7 @@ has not seen, the command refuses to overwrite it.
 
     hopwire deploy --dry-run prod
     hopwire deploy --skip mq2 prod                          while mq2 is down
-    hopwire deploy --package hopwire_0.10.0_amd64.deb prod  install, upgrade or downgrade
+    hopwire deploy --package hopwire_0.11.0_amd64.deb prod  install, upgrade or downgrade
     hopwire deploy --history prod                           who has deployed what, and when
     hopwire deploy --rollback prod                          return to the previous deployment
     hopwire deploy --fetch prod                             take over a colleague's change

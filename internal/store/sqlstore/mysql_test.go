@@ -277,9 +277,9 @@ func (db *database) dumpMySQL() []byte {
 			CONCAT('CONCAT("x''", HEX(', column_name, '), "''")')) ORDER BY ordinal_position)
 			FROM information_schema.columns WHERE table_name = ?`, "hopwire_"+table).Scan(&columns)
 		if err == nil {
-			err = db.maria.Admin.QueryRow(fmt.Sprintf(`SELECT GROUP_CONCAT('INSERT INTO %[1]s VALUES (',
-				CONCAT_WS(', ', %[2]s), ');\n' SEPARATOR '') FROM %[1]s`, "hopwire_"+table, columns)).
-				Scan(&lines)
+			err = db.maria.Admin.QueryRow(fmt.Sprintf(`SELECT COALESCE(GROUP_CONCAT(
+				'INSERT INTO %[1]s VALUES (', CONCAT_WS(', ', %[2]s), ');\n' SEPARATOR ''), '') FROM %[1]s`,
+				"hopwire_"+table, columns)).Scan(&lines)
 		}
 		if err != nil {
 			db.t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 
 // The last release, which is the only one that this tree promises to run beside.
 const (
-	Version = "0.9.0"
-	Commit  = "1128511af792121da9a15c644775c6694007905f"
+	Version = "0.10.0"
+	Commit  = "a5e752235c1e49248062d396c9f4852c9b352686"
 )
 
 // building keeps parallel tests from building the release twice.
