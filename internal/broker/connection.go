@@ -200,6 +200,7 @@ func (c *Connection) Handle(cmd message.Command) {
 	case *message.DestinationInfo:
 		c.answerDestinationInfo(cmd, c.changeDestination(cmd))
 	case *message.RemoveInfo:
+		c.sender.NoteRemoval(cmd)
 		c.conn.Answer(cmd, c.remove(cmd))
 		if id, ok := cmd.Object.(message.ConnectionID); ok && id == c.conn.ID {
 			c.release()

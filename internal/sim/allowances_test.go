@@ -24,6 +24,13 @@ func dropsMarks(_, _ string, cmd any) {
 	}
 }
 
+func dropsExemptions(_, _ string, cmd any) {
+	if d, ok := cmd.(*message.MessageDispatch); ok && d.Message != nil {
+		d.Message = d.Message.Clone()
+		d.Message.RemoveExemption()
+	}
+}
+
 func forgetsAcksOfF(from, _ string, cmd any) {
 	if ack, ok := cmd.(*message.MessageAck); ok && from == "client F" {
 		ack.Type = message.DeliveredAck
@@ -66,6 +73,14 @@ var nearMisses = map[string]struct {
 		guarantees
 		sub b Q as C
 		send a Q
+		settle`},
+	"a broker's crash excuses no dead letter": {dropsExemptions, check.Rejectable, `
+		broker a
+		guarantees
+		sub a Q as C ack=manual
+		send a Q
+		run 1s
+		restart a
 		settle`},
 	"one expired copy excuses no second dead letter": {forgetsAcksOfF, check.Twice, `
 		broker a

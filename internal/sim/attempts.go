@@ -50,6 +50,13 @@ func (h *History) Dispatches() (all, failed int) {
 	return len(h.Origin.stints), failed
 }
 
+// MayHaveFailed reports whether a consumer may have given the message, or a copy, back before its
+// latest dispatch.
+func (h *History) MayHaveFailed() bool {
+	earlier := h.Origin.stints[:max(0, len(h.Origin.stints)-1)]
+	return slices.ContainsFunc(earlier, func(s *stint) bool { return !s.cutOff })
+}
+
 // settleTime is how long after a consumer or a write a broker with a sound disk may have marks of
 // messages that it has not dispatched.
 const settleTime = 750 * time.Millisecond

@@ -283,6 +283,7 @@ type MessageSpec struct {
 	Type          string // JMSType
 	GroupSequence int32  // JMSXGroupSeq
 	NoTimestamp   bool   // as after setDisableMessageTimestamp
+	StoredUnasked bool   // as a STOMP SEND with a receipt, and without the header persistent
 }
 
 var errNotConnected = errors.New("not connected")
@@ -310,6 +311,9 @@ func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 	}
 	if m.NoTimestamp {
 		msg.Timestamp = 0
+	}
+	if m.StoredUnasked {
+		msg.Marks = message.StoredUnasked
 	}
 	history := c.w.ledger.sent(msg, c.node)
 	if c.tx != nil {

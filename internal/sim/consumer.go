@@ -35,9 +35,11 @@ type ConsumerSpec struct {
 	Retroactive bool
 	Priority    int8
 	Durable     string // name of its durable subscription
-	// RejectsMarked makes it send each message that is marked as redelivered to the dead letter queue
-	// unseen, as ActiveMQ's client does in a transacted session with maximumRedeliveries=0.
+	// RejectsMarked makes it act as ActiveMQ's client does in a transacted session with
+	// maximumRedeliveries=0; see ExceedsNoRedeliveries.
 	RejectsMarked bool
+	// RejectsFlagged makes it reject every message with the redelivered flag, even an exempt one.
+	RejectsFlagged bool
 	// Shared makes the consumer a member of a shared subscription of JMS.
 	Shared network.JMSSubscription
 	// Refused, if not nil, is called if the broker refuses the consumer.
@@ -199,6 +201,16 @@ func (s *Consumer) reject(d *message.MessageDispatch) {
 	}
 }
 
+// ExceedsNoRedeliveries reports whether ActiveMQ's client with maximumRedeliveries=0 sends a
+// message to the dead letter queue unseen. It spares a message that has a redeliveryDelay.
+func ExceedsNoRedeliveries(d *message.MessageDispatch) bool {
+	if d.RedeliveryCounter == 0 {
+		return false
+	}
+	_, isExempt := d.Message.Property(message.RedeliveryDelay)
+	return !isExempt
+}
+
 // PoisonAck returns the acknowledgement with which ActiveMQ's client rejects a message that has
 // been redelivered too often.
 func PoisonAck(d *message.MessageDispatch) *message.MessageAck {
@@ -209,7 +221,8 @@ func PoisonAck(d *message.MessageDispatch) *message.MessageAck {
 }
 
 func (s *Consumer) handle(d *message.MessageDispatch) {
-	if s.spec.RejectsMarked && d.RedeliveryCounter > 0 {
+	isUnwanted := s.spec.RejectsFlagged && d.RedeliveryCounter > 0
+	if isUnwanted || (s.spec.RejectsMarked && ExceedsNoRedeliveries(d)) {
 		s.reject(d)
 		return
 	}

@@ -81,10 +81,12 @@ type Delivery struct {
 	Dispatched  time.Duration // when the broker sent it
 	At          time.Duration
 	Redelivery  int32
-	Path        []message.BrokerID
-	DeadIn      message.Destination // where it became a dead letter; zero if it is none
-	Handled     bool                // the broker processed the acknowledgement
-	Final       bool                // the acknowledgement is durable
+	// IsRejectable means that a client with maximumRedeliveries=0 would not have shown the message.
+	IsRejectable bool
+	Path         []message.BrokerID
+	DeadIn       message.Destination // where it became a dead letter; zero if it is none
+	Handled      bool                // the broker processed the acknowledgement
+	Final        bool                // the acknowledgement is durable
 	// Stale means that the connection had already broken, unnoticed, when the application received the
 	// message. The broker therefore delivers it again.
 	Stale bool
@@ -269,7 +271,7 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 		Application: s.c.name, Consumer: s.id, At: l.w.now,
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
 		Durable: s.spec.Durable, Visit: s.visit, Dispatched: l.underway[d],
-		Exclusive: s.spec.Exclusive}
+		Exclusive: s.spec.Exclusive, IsRejectable: ExceedsNoRedeliveries(d)}
 	delete(l.underway, d)
 	if s.visit != nil {
 		s.visit.noteDelivery()

@@ -293,33 +293,15 @@ func TestRepeatsAreDroppedAfterAHandOverOfTheirOriginals(t *testing.T) {
 }
 
 // While a crashed broker is down, its neighbours set the redelivered flag on every new message with
-// an id. A Java client with maximumRedeliveries=0 rejects such a message unseen, unless its check
-// is off. The redeliveryPlugin brings a rejected message back.
+// an id. A Java client with maximumRedeliveries=0 still shows such a message.
 func TestAClientWithoutRetriesReceivesNewIDsWhileACrashedBrokerIsDown(t *testing.T) {
 	t.Parallel()
-	all, _ := broker.StartTriangle(t, broker.Options{Persistent: true, Policy: windowPolicy,
-		Attributes: schedulerSupport, Plugins: redeliveryPlugin})
+	all, _ := broker.StartTriangle(t, broker.Options{Persistent: true, Policy: windowPolicy})
 	a, b, c := all[0], all[1], all[2]
 	c.Kill9()
 	d := jms.Start(t, jms.V5)
-	sender := d.Connect(b.URL())
-	consumerOfOneMessage := func(queue, options string) *jms.Consumer {
-		putWithID(sender, queue, queue, "b")
-		return d.Connect(a.URL() + "?jms.redeliveryPolicy.maximumRedeliveries=0" + options).
-			Session(jms.Transacted).Consumer(jms.ConsumerOptions{Dest: queue})
-	}
-
-	retry := consumerOfOneMessage("queue://retried.a", "").Wait(1, wait.Timeout)[0]
-	if retry.Prop("redeliveryDelay") == "" {
-		t.Errorf("the message has not come back through the plugin: %v", retry.Props)
-	}
-
-	const noCheck = "&jms.redeliveryPolicy.preDispatchCheck=false"
-	m := consumerOfOneMessage("queue://unchecked", noCheck).Wait(1, wait.Timeout)[0]
-	if !m.Redelivered {
+	putWithID(d.Connect(b.URL()), "queue://Q", "x", "b")
+	if m := takeWithoutRetries(t, d, a, 1)[0]; !m.Redelivered {
 		t.Error("a message that may be a repeat lacks the redelivered flag")
 	}
-
-	consumerOfOneMessage("queue://rejected", "")
-	expectIDs(t, d.Connect(a.URL()).Consumer("queue://ActiveMQ.DLQ"), "queue://rejected via b")
 }

@@ -40,22 +40,22 @@ func pullFrom(dest string) jms.ConsumerOptions {
 }
 
 // The client sends a message to the dead letter queue, unseen, if its count is above
-// maximumRedeliveries. Each restart finds the whole backlog in the consumer's prefetch.
+// maximumRedeliveries and the broker has not exempted it. Each restart finds the whole backlog in
+// the consumer's prefetch.
 func TestRestartsSendNoUnseenMessageToTheDeadLetterQueue(t *testing.T) {
 	t.Parallel()
 	const forgets = `<policyEntry queue=">" persistJMSRedelivered="false"/>
 		<policyEntry topic=">" persistJMSRedelivered="false"/>`
 	for _, c := range []struct {
-		name, policy        string
-		maximumRedeliveries int
-	}{{"by default", "", 1}, {"persistJMSRedelivered is false", forgets, 0}} {
+		name, policy  string
+		deliveryCount int
+	}{{"by default", "", 2}, {"persistJMSRedelivered is false", forgets, 1}} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			const sent = 20
 			b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Policy: c.policy})
 			conn := must.Get(jms.Start(t, jms.V5).Dial(jms.ConnectOptions{ClientID: "c",
-				URL: fmt.Sprint(failover(b), "&jms.redeliveryPolicy.maximumRedeliveries=",
-					c.maximumRedeliveries)}))(t)
+				URL: failover(b) + "&" + noRedeliveries}))(t)
 			s := conn.Session(jms.Transacted)
 			consumers := []*jms.Consumer{s.Consumer(pullFrom("queue://Q")),
 				s.Consumer(pullFrom("topic://T"))}
@@ -75,7 +75,7 @@ func TestRestartsSendNoUnseenMessageToTheDeadLetterQueue(t *testing.T) {
 				conn.WaitResumed(i+1, wait.Timeout)
 			}
 			take(sent - len(stops))
-			want := "1" + strings.Repeat(fmt.Sprint(" ", c.maximumRedeliveries+1), sent-1)
+			want := "1" + strings.Repeat(fmt.Sprint(" ", c.deliveryCount), sent-1)
 			for _, k := range consumers {
 				if got := deliveryCounts(k.Received()); got != want {
 					t.Errorf("the delivery counts are %s, want %s", got, want)

@@ -125,12 +125,13 @@
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [durable=name] [batch=10]
 //	    [ack=client|manual|individual|transacted|delivery] [work=20ms] [max=5] [reply] [stays]
 //	    [exclusive] [retroactive] [priority=5] [user=u] [password=p] [rejectsMarked] [id=ledger]
-//	    [failover]
+//	    [failover] [rejectsFlagged]
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection. With tries, a refusal is
-//	    printed. rejectsMarked is maximumRedeliveries=0: a message that is marked as redelivered
-//	    becomes a dead letter unseen. id replaces its name as a durable subscriber's client id.
+//	    printed. rejectsMarked is maximumRedeliveries=0: a message that a consumer has failed on
+//	    becomes a dead letter unseen. rejectsFlagged does that to every message with the redelivered
+//	    flag. id replaces its name as a durable subscriber's client id.
 //	    ack=delivery is STOMP's ack:auto: each message counts as handled when it arrives. With
 //	    failover, it is a new process that uses the failover transport; see the command failover.
 //	sub b q.orders as CB1 poll=250ms [credit]
@@ -155,8 +156,9 @@
 //	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]
 //	    [group=g] [groupSeq=-1] [expires=5s] [begin|commit|rollback] [as P1] [failover] [user=u]
-//	    [password=p] [newProducer] [anonymous] [noTimestamp]
+//	    [password=p] [newProducer] [anonymous] [noTimestamp] [receipt]
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
+//	    With receipt, they are like those of STOMP with a receipt and without the header persistent.
 //	    With begin, the transaction stays open until a later send commits it. With prepare, it
 //	    is an XA branch that stays prepared until a later send rolls it back.
 //	    groups=30 sends to that many groups in turn. newProducer first replaces the producer.

@@ -112,6 +112,17 @@ func (s *Session) addOrigin(m *message.Message) {
 	m.SetExtra(extra)
 }
 
+// addMarks writes the marks of an outgoing message into its cluster field. ActiveMQ would show
+// that field to its clients, so it gets no marks.
+func (s *Session) addMarks(m *message.Message) {
+	if s.hello.HopwireLevel > 0 {
+		extra := m.Extras()
+		extra.Cluster = m.Marks.AddTo(extra.Cluster)
+		m.SetExtra(extra)
+	}
+	m.Marks = 0
+}
+
 // resumeAll resumes all subscriptions.
 func (s *Session) resumeAll() {
 	if s.phase != Running {
@@ -154,6 +165,9 @@ func (s *Session) outgoing(x network.Delivery) *message.Message {
 	m.BrokerOutTime = s.group.env.Wall()
 	if m.Extra != nil {
 		s.filterFedQueues(m)
+	}
+	if m.Marks != 0 {
+		s.addMarks(m)
 	}
 	s.opts.AdjustTimes(m, s.clock.aheadMs)
 	if s.opts.UseCompression {

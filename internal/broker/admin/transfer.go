@@ -157,6 +157,7 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 		m.SetOrigin(e.Message.Origin())
 		if s.releases() {
 			m.RedeliveryCounter = e.RedeliveryCount()
+			m.Marks = to.WithFailureMark(e).Marks
 		}
 		s.a.dests.MarkCopied(m)
 		to.Put(m, sender)
@@ -174,7 +175,8 @@ func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 // old id becomes the text of the new one, so that applications see the same JMSMessageID.
 func (s *Scan) readdressed(old *message.Message, to message.Destination) *message.Message {
 	rt, m := s.a.rt, old.Clone()
-	m.Destination, m.BrokerPath, m.RedeliveryCounter = to, nil, 0
+	m.Destination, m.BrokerPath = to, nil
+	m.ResetRedeliveries()
 	m.SetExtra(message.Extra{Blob: old.Extras().Blob, Origin: old.Origin().AfterMove()})
 	switch {
 	case s.Action == Retry:

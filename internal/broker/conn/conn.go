@@ -194,6 +194,11 @@ func (c *Conn) CloseFor(r message.Reason, why string) {
 // IsHopwire reports whether the connection is the bridge of a Hopwire broker.
 func (c *Conn) IsHopwire() bool { return c.IsBridge && c.Peer.Hopwire }
 
+// SpeaksOpenWire reports whether the connection's protocol is OpenWire, as in tests of the core.
+func (c *Conn) SpeaksOpenWire() bool {
+	return c.Remote.Protocol == OpenWire || c.Remote.Protocol == ""
+}
+
 // FailsOver reports whether the client uses the failover transport.
 func (c *Conn) FailsOver() bool { return c.Info.FaultTolerant || c.Info.FailoverReconnect }
 

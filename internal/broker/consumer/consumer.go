@@ -411,7 +411,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		m = m.Clone()
 		m.GroupFirst = true
 	}
-	c.deliver(source, m, e.RedeliveryCount())
+	c.deliver(source, m, e.RedeliveryCount(), d.HasConsumerFailed(e))
 	if d.Durable != nil {
 		if d = c.m.dests.Find(source); d != nil {
 			d.Counts.Dispatched++
@@ -422,7 +422,10 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		c.socketHasRoom()
 }
 
-func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32) {
+// deliver sends a message to the client. hasFailed says that a consumer has caused its redelivery
+// count.
+func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32,
+	hasFailed bool) {
 	if t := c.m.rt.Trace; t.Follows(m) {
 		s := trace.Step{Kind: trace.Delivered, Dest: from, Party: c.Label(), Redelivery: redelivery}
 		if c.durable != nil {
@@ -436,7 +439,13 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 	if m.Body == message.BytesBody && !c.m.hasWarnedOfAMQP {
 		c.warnOfEncodedAMQP(from, m)
 	}
-	c.conn.Deliver(c.info.ID, from, c.withDeliveryID(m, from), redelivery)
+	m = c.withDeliveryID(m, from)
+	// A client with maximumRedeliveries=0 would make a dead letter of a message that only may be a
+	// repeat. After a consumer's failure, that dead letter is what the application has asked for.
+	if redelivery == 1 && !hasFailed && c.conn.SpeaksOpenWire() && !c.forwards() {
+		m = m.WithExemption()
+	}
+	c.conn.Deliver(c.info.ID, from, m, redelivery)
 	switch p := c.pull; {
 	case p == nil:
 	case c.credit == nil || c.window.Capacity() == 0:

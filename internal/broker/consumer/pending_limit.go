@@ -130,7 +130,7 @@ func (c *Consumer) discard(it dest.BacklogItem) {
 	}
 	d.CountDequeued(1)
 	c.notifyDiscarded(it)
-	l := dest.DeadLetter{From: d, Message: it.Message, Cause: c.discardCause()}
+	l := dest.DeadLetter{From: d, Message: it.Message, Cause: c.discardCause(), Discarded: true}
 	if h := m.dests.DeadLetterHandler(l); h != nil {
 		defer m.journal.End(m.journal.Begin())
 		h.Take(l)

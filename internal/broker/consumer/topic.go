@@ -115,7 +115,7 @@ func (c *Consumer) deliverItem(it dest.BacklogItem) {
 			c.window.CancelPull()
 		}
 	}
-	c.deliver(it.Name, it.Message, it.Message.RedeliveryCounter)
+	c.deliver(it.Name, it.Message, it.Message.RedeliveryCounter, false)
 	c.notifyDispatched(it.Dest, it.Message)
 }
 

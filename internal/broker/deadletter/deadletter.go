@@ -46,7 +46,16 @@ func (s *Strategy) Wants(l dest.DeadLetter) bool {
 	return !dlq.IsZero() && dlq != source && dest.CheckName(dlq) == nil &&
 		!s.discard.Discards(source) &&
 		!s.wouldLoop(m, source, dlq) && !s.isDeadLetter(l, source, dlq) &&
-		(m.Persistent || p.ProcessNonPersistent) && (!l.Expired || p.ProcessExpired)
+		(countsAsPersistent(l) || p.ProcessNonPersistent) && (!l.Expired || p.ProcessExpired)
+}
+
+// countsAsPersistent reports whether a strategy treats a dead letter as a persistent message. The
+// sender of a message with the mark StoredUnasked expects it to vanish when it is out of date, as
+// on ActiveMQ. Such messages would otherwise fill the store.
+func countsAsPersistent(l dest.DeadLetter) bool {
+	isOutOfDate := l.Expired || l.Discarded
+	vanishes := isOutOfDate && l.Message.Marks.Has(message.StoredUnasked)
+	return l.Message.Persistent && !vanishes
 }
 
 // wouldLoop reports whether a dead letter has died again in a destination to which a virtual dead
@@ -143,13 +152,14 @@ func (s *Strategy) deadCopy(l dest.DeadLetter) (*message.Message, error) {
 	} else {
 		set = append(set, message.Property{Name: "originalExpiration", Value: m.Expiration})
 	}
-	if !m.Persistent {
+	if !countsAsPersistent(l) {
 		set = append(set, message.Property{Name: "originalDeliveryMode", Value: "NON_PERSISTENT"})
 	}
 	if err := dead.SetProperties(set...); err != nil {
 		return nil, err
 	}
-	dead.Expiration, dead.Persistent, dead.RedeliveryCounter = expiration, true, 0
+	dead.Expiration, dead.Persistent = expiration, true
+	dead.RedeliveryCounter, dead.Marks = 0, 0
 	dead.BrokerInTime = s.rt.Wall() // it arrives in the dead letter queue now
 	dead.Transaction = message.TransactionID{}
 	dead.OriginalDestination, dead.Destination = l.From.Source(m), queueFor(l)

@@ -165,6 +165,9 @@ func (d *Destination) Redeliver(e *queue.Entry) {
 		d.MarkRedelivered(e)
 		return
 	}
+	if e.Redelivery == 0 {
+		d.r.journal.NoteConsumerFailed(&d.State, e.Seq, e.Stored && !d.Policy.ForgetsDeliveries)
+	}
 	d.setRedelivery(e, e.Redelivery+1)
 	d.r.NoteReturn(d.Name, e.Message, e.Redelivery)
 }
@@ -186,7 +189,8 @@ func (r *Registry) NoteReturn(from message.Destination, m *message.Message, coun
 }
 
 // MarkRedelivered marks an entry that an application may have seen. Marks do not add up, because
-// clients send a message with a high count to the dead letter queue unseen.
+// clients send a message with a high count to the dead letter queue unseen. A consumer exempts a
+// message that is only marked from that check.
 func (d *Destination) MarkRedelivered(e *queue.Entry) {
 	if e.Redelivery == 0 {
 		d.setRedelivery(e, 1)

@@ -253,6 +253,8 @@ type DeadLetter struct {
 	Message *message.Message // must not be modified
 	Cause   string
 	Expired bool
+	// Discarded means that the backlog of a slow topic subscriber has exceeded its limit.
+	Discarded bool
 	// Rejected means that a client's consumer has given up on it, after Redelivery redeliveries.
 	Rejected   bool
 	Redelivery int32

@@ -76,7 +76,7 @@ func (in *Ingress) isUnchecked(m *message.Message, at message.Destination) bool 
 		return false
 	}
 	// The messages of a periodic job are alike, but no repeats. The redeliveryPlugin uses jobs too.
-	_, isRedelivery := m.Property("redeliveryDelay")
+	_, isRedelivery := m.Property(message.RedeliveryDelay)
 	if m.ShortString("scheduledJobId") != nil && !isRedelivery {
 		return false
 	}
@@ -133,7 +133,7 @@ func headerChecksum(m *message.Message) uint64 {
 // each delivery or each send.
 func differsInRepeats(property string) bool {
 	switch property {
-	case message.DeliveryID, "scheduledJobId", "redeliveryDelay", "original-destination",
+	case message.DeliveryID, "scheduledJobId", message.RedeliveryDelay, "original-destination",
 		"timestamp", "breadcrumbId", "traceparent", "tracestate", "baggage", "b3":
 		return true
 	}

@@ -64,6 +64,7 @@ func (in *Ingress) checkClientDuplicate(d *dest.Destination, s *Send) outcome {
 	seen, isNew := in.producersOf(d).Seen(id, s.mayBeResent())
 	in.updateResenders(d, id.Producer, isNew)
 	if !in.isClientDuplicate(d, s, seen) {
+		s.noteUnknownHere()
 		return proceed
 	}
 	s.CountDuplicate(d)

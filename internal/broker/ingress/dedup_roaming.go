@@ -18,6 +18,7 @@ import (
 // redelivered. A message id names its connection, so this needs no knowledge of who the client is.
 //
 // After a crash, the same sends are marked whatever the neighbours say (dedup_crash.go).
+// dedup_replay.go has the proofs that a send repeats nothing.
 //
 // A message that is dropped leaves no record here. Its original may yet be forwarded to this
 // broker, and must not be dropped in favour of the resend.
@@ -109,6 +110,9 @@ func (sd *Sender) mayRepeat(s *Send) bool {
 	if !audit.Numbered(m.ID) || m.ID.Producer.Connection != sd.conn.ID || s.Name.IsAdvisory() {
 		return false
 	}
+	if s.producer.followsReplay(m) {
+		return false
+	}
 	key := stream{m.ID.Producer, s.Name}
 	st := r.streams[key]
 	if st == nil {
@@ -150,11 +154,12 @@ func (sd *Sender) askAboutResends() {
 		sd.askAboutIDs(batch)
 		return
 	}
-	sends := make([]network.ClientSend, len(batch))
-	haveIDs := true
+	question := network.Resends{User: sd.conn.Principal.User, HaveIDs: true,
+		Sends: make([]network.ClientSend, len(batch))}
 	for i, s := range batch {
-		haveIDs = haveIDs && s.asksAboutID() && s.Message.Persistent
-		sends[i] = network.ClientSend{Destination: dest.First(s.Name), ID: s.Message.ID}
+		question.HaveIDs = question.HaveIDs && s.asksAboutID() && s.Message.Persistent
+		question.MayBeTakenLate = question.MayBeTakenLate || s.mayBeTakenLate()
+		question.Sends[i] = network.ClientSend{Destination: dest.First(s.Name), ID: s.Message.ID}
 	}
 	asked := in.rt.Mono()
 	answered := func(stored []bool, certain bool) {
@@ -168,9 +173,9 @@ func (sd *Sender) askAboutResends() {
 		}
 	}
 	if in.asksPeers() {
-		in.peering.AskAboutSends(sd.conn.Principal.User, sends, haveIDs, answered)
+		in.peering.AskAboutSends(question, answered)
 	} else {
-		answered(make([]bool, len(sends)), true)
+		answered(make([]bool, len(batch)), true)
 	}
 }
 

@@ -93,9 +93,7 @@ type Peering interface {
 	WhenStarted(done func())
 	// AskAboutSends asks the other brokers which of a user's messages they have stored, and calls done
 	// in a later event. certain means that no broker can have had any of the others.
-	// haveIDs means that duplicateWindow would recognise each of them by a stored id.
-	AskAboutSends(user string, sends []network.ClientSend, haveIDs bool,
-		done func(stored []bool, certain bool))
+	AskAboutSends(r network.Resends, done func(stored []bool, certain bool))
 	// MayHaveSends reports whether AskAboutSends has a broker to consider for a destination.
 	MayHaveSends(to message.Destination) bool
 	// AskAboutIDs is the same for the ids of duplicateWindow.
@@ -133,6 +131,8 @@ type Ingress struct {
 	peering Peering
 	commits CommitQueue
 	crashes crashes
+	// lastSends has the failover clients that a stop has finished.
+	lastSends map[message.ConnectionID]network.LastSends
 	// vanished has, for the connections in resenders that have broken, when they did; monotonic.
 	vanished map[message.ConnectionID]time.Duration
 
@@ -242,9 +242,13 @@ func (in *Ingress) inspect(s *Send) error {
 		in.rt.Trace.Record(s.Message, s.traced(trace.Received, "", inTransaction(s.Message)))
 	}
 	if s.Message.Extra != nil {
+		s.receiveMarks()
 		in.receiveOrigin(s)
 		in.sanitizeFed(s)
 	}
+	// An application may have copied the properties of a flagged message. The new message must still
+	// become a dead letter if it makes its own consumer fail.
+	s.Message.RemoveExemption()
 	if s.Peer != nil && s.Name.IsQueue() && s.hasMetRules() {
 		in.dests.MarkCopied(s.Message)
 	}
@@ -274,6 +278,21 @@ func (in *Ingress) inspect(s *Send) error {
 func (s *Send) hasMetRules() bool {
 	return message.Visited(s.Message.BrokerPath, s.in.rt.ID) ||
 		strings.HasPrefix(string(s.Peer.ID), network.DrainPrefix)
+}
+
+// receiveMarks takes the marks of a Hopwire peer's message from its cluster field. sanitizeFed
+// removes that entry from the messages of all other senders.
+func (s *Send) receiveMarks() {
+	if s.Peer == nil || !s.Peer.Hopwire {
+		return
+	}
+	m := s.Message
+	extra := m.Extras()
+	entries := len(extra.Cluster)
+	extra.Cluster, m.Marks = message.CutMarks(extra.Cluster)
+	if len(extra.Cluster) < entries {
+		m.SetExtra(extra)
+	}
 }
 
 // receiveOrigin takes the origin of a dead letter from its cluster field, if the sender is known to

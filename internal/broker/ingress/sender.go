@@ -32,6 +32,7 @@ type Sender struct {
 	latest            target // of its latest message or, before the first, of its latest producer
 	duplex            bool   // see MarkDuplex
 	resends           resends
+	replay            connectionReplay
 	recalls           recalls
 	derived           []idRef // see noteDerived
 }
@@ -49,6 +50,8 @@ type Producer struct {
 	// Dest is nil if the producer is anonymous or does not name one existing destination.
 	Dest *dest.Destination
 	Sent int64 // messages, including those that were refused
+
+	replay replayState
 
 	closedByClient bool // so it will never resend
 	warnedOfSkew   bool
@@ -107,6 +110,7 @@ func (sd *Sender) OpenProducer(info *message.ProducerInfo) error {
 		return err
 	}
 	p := &Producer{Info: info, Conn: c}
+	sd.noteOpened(p)
 	if !to.IsZero() && !to.IsComposite() && !to.IsAdvisory() {
 		in.createTemps(c, to)
 		d, err := in.dests.Use(c, to)
@@ -249,6 +253,9 @@ func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 	}
 	if s.producer = sd.last; s.producer != nil {
 		s.producer.Sent++
+		if c.FailsOver() {
+			sd.noteSent(s.producer, m)
+		}
 	}
 	if c.IsBridge {
 		if sd.peer == nil || *sd.peer != c.Peer {
@@ -352,6 +359,7 @@ func (sd *Sender) Disconnected(inOrder bool) {
 	if !inOrder {
 		sd.noteVanished()
 		sd.noteSettled()
+		sd.noteLastSends()
 	}
 	// No pause holds back a client that has gone, so ever new connections could fill the memory. A
 	// broker that stops accepts none.

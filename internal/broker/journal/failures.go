@@ -18,6 +18,9 @@ import (
 // A stored message that has failed has a record under "failures/DESTINATION/SEQUENCE". Its value is
 // failuresVersion and the number, in two bytes with the high one first. Sequences are never reused,
 // so a record that outlives its message does no harm until the next start deletes it.
+//
+// The number is 0 if a consumer has only raised the redelivery count from 0 to 1. Such a record
+// tells that count from one that only stands for the redelivered flag; see HasConsumerFailed.
 const (
 	failuresPrefix  = "failures/"
 	failuresKey     = failuresPrefix + "%d/%d"
@@ -42,29 +45,59 @@ func carriedFailures(m *message.Message) int32 {
 	return n
 }
 
-// WithFailures returns the message of a redelivered entry as a bridge forwards it.
-func (d *State) WithFailures(e *queue.Entry) *message.Message {
-	n := int32(d.Failures(e))
-	if n == carriedFailures(e.Message) {
-		return e.Message
+// HasConsumerFailed reports whether a consumer, here or on an earlier broker, has caused an entry's
+// redelivery count. Otherwise the count is 0, or only says that the message may be a repeat.
+func (d *State) HasConsumerFailed(e *queue.Entry) bool {
+	if e.Redelivery != 1 {
+		return e.Redelivery > 1 // the redelivered flag alone never raises the count beyond 1
 	}
-	m := e.Message.Clone()
-	err := m.SetProperties(message.Property{Name: failuresProperty, Value: n})
-	if err != nil { // the peer then counts from 0
-		return e.Message
+	_, hasRecord := d.failures[e.Seq]
+	return hasRecord || e.Message.Marks.Has(message.ConsumerFailed)
+}
+
+// WithFailureMark returns an entry's message for another queue, subscription or broker that also
+// takes over the entry's redelivery count.
+func (d *State) WithFailureMark(e *queue.Entry) *message.Message {
+	m := e.Message
+	if e.Redelivery == 1 && !m.Marks.Has(message.ConsumerFailed) && d.HasConsumerFailed(e) {
+		m = m.Clone()
+		m.Marks |= message.ConsumerFailed
 	}
 	return m
+}
+
+// WithFailures returns the message of a redelivered entry as a bridge forwards it.
+func (d *State) WithFailures(e *queue.Entry) *message.Message {
+	m, n := d.WithFailureMark(e), int32(d.Failures(e))
+	if n != carriedFailures(m) {
+		m = m.Clone()
+		// After an error the message is unchanged, and the peer counts from 0.
+		_ = m.SetProperties(message.Property{Name: failuresProperty, Value: n})
+	}
+	return m
+}
+
+// NoteConsumerFailed records that a consumer has raised the redelivery count of a message from 0 to
+// 1. isStored says whether the store has that count.
+func (j *Journal) NoteConsumerFailed(d *State, seq uint64, isStored bool) {
+	if _, hasRecord := d.failures[seq]; !hasRecord {
+		j.putFailures(d, seq, 0, isStored)
+	}
 }
 
 // CountFailure adds a failed delivery to an entry, and returns their number.
 func (j *Journal) CountFailure(d *State, e *queue.Entry) int {
 	n := uint16(min(d.Failures(e)+1, math.MaxUint16))
-	d.SetFailures(e.Seq, n)
-	if e.Stored {
-		j.PutRecord(fmt.Sprintf(failuresKey, d.ID, e.Seq),
+	j.putFailures(d, e.Seq, n, e.Stored)
+	return int(n)
+}
+
+func (j *Journal) putFailures(d *State, seq uint64, n uint16, isStored bool) {
+	d.SetFailures(seq, n)
+	if isStored {
+		j.PutRecord(fmt.Sprintf(failuresKey, d.ID, seq),
 			binary.BigEndian.AppendUint16([]byte{failuresVersion}, n), nil)
 	}
-	return int(n)
 }
 
 // SetFailures sets the number of failed deliveries of an entry, in memory only.
@@ -83,7 +116,7 @@ func (j *Journal) ForgetFailures(d *State, seq uint64, stored bool) {
 }
 
 func (j *Journal) forgetFailures(d *State, seq uint64, stored bool) {
-	if stored && d.failures[seq] > 0 {
+	if _, hasRecord := d.failures[seq]; stored && hasRecord {
 		j.DeleteRecord(fmt.Sprintf(failuresKey, d.ID, seq))
 	}
 	delete(d.failures, seq)

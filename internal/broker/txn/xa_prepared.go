@@ -223,6 +223,7 @@ func (tx *Tx) rollbackPrepared(completed func()) {
 			if d := m.dests.ByID(ref.Dest); d != nil && d.Queue.IsWithheld(uint64(ref.Seq)) {
 				m.journal.Add(store.Op{Kind: store.SetRedelivery, Dest: ref.Dest, Seq: ref.Seq,
 					Count: ref.Redelivery + 1})
+				m.journal.NoteConsumerFailed(&d.State, uint64(ref.Seq), true)
 			}
 		}
 		tx.dropStored()

@@ -103,17 +103,27 @@ func (m *Message) SetProperties(set ...Property) error {
 // SetShortString is a faster SetProperties for one property whose name and value are short ASCII
 // texts. It keeps the existing properties even if they do not parse.
 func (m *Message) SetShortString(name, value string) {
-	const countBytes, overheadBytes = 4, 5
-	if _, found := m.Property(name); found || len(m.Properties) <= countBytes {
+	const usualBytes = 128 // so many need no allocation
+	encoded := append(make([]byte, 0, usualBytes), byte(primitive.CodeString))
+	encoded = append(binary.BigEndian.AppendUint16(encoded, uint16(len(value))), value...)
+	if _, found := m.Property(name); found || !m.appendProperty(name, encoded...) {
 		_ = m.SetProperties(Property{Name: name, Value: value}) // what has been parsed can be written
-		return
 	}
-	raw := make([]byte, 0, len(m.Properties)+len(name)+len(value)+overheadBytes)
+}
+
+// appendProperty adds a property with a short ASCII name and an encoded value, without parsing the
+// other properties. It reports false, and adds nothing, if the message has no properties.
+func (m *Message) appendProperty(name string, value ...byte) bool {
+	const countBytes, lengthBytes = 4, 2
+	if len(m.Properties) <= countBytes {
+		return false
+	}
+	raw := make([]byte, 0, len(m.Properties)+lengthBytes+len(name)+len(value))
 	raw = append(raw, m.Properties...)
 	binary.BigEndian.PutUint32(raw, binary.BigEndian.Uint32(raw)+1)
 	raw = append(binary.BigEndian.AppendUint16(raw, uint16(len(name))), name...)
-	raw = append(raw, byte(primitive.CodeString))
-	m.Properties = append(binary.BigEndian.AppendUint16(raw, uint16(len(value))), value...)
+	m.Properties = append(raw, value...)
+	return true
 }
 
 // RemoveProperty deletes a property. The message must not be shared yet.

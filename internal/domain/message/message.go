@@ -42,6 +42,7 @@ type Message struct {
 	Priority            uint8 // 0 to 9
 	Body                Body
 	Empty               uint16 // which strings are empty rather than null; see Has
+	Marks               Marks  // OpenWire has no such field
 	Persistent          bool
 	Compressed          bool
 	GroupFirst          bool // jmsxGroupFirstForConsumer

@@ -89,18 +89,29 @@ func (o *Origin) Entry() BrokerID {
 // ClusterWithOrigin returns the cluster field with the entry for Origin. It leaves out any other
 // entry of that form, such as one that a client of ActiveMQ has put into an imported store.
 func (e Extra) ClusterWithOrigin() []BrokerID {
-	all := e.Cluster
-	if slices.ContainsFunc(all, isOrigin) {
-		all = slices.DeleteFunc(slices.Clone(all), isOrigin)
-	}
+	all := without(e.Cluster, isOrigin)
 	if e.Origin == nil {
 		return all
 	}
-	at := len(all)
-	if at > 0 && IsPublication(all[at-1]) {
+	return withEntry(all, e.Origin.Entry())
+}
+
+// without returns a cluster field without some entries. It does not modify its argument.
+func without(cluster []BrokerID, drops func(BrokerID) bool) []BrokerID {
+	if !slices.ContainsFunc(cluster, drops) {
+		return cluster
+	}
+	return slices.DeleteFunc(slices.Clone(cluster), drops)
+}
+
+// withEntry returns a cluster field with one more entry, which only a publication follows. It does
+// not modify its argument.
+func withEntry(cluster []BrokerID, entry BrokerID) []BrokerID {
+	at := len(cluster)
+	if at > 0 && IsPublication(cluster[at-1]) {
 		at--
 	}
-	return slices.Insert(slices.Clip(all), at, e.Origin.Entry())
+	return slices.Insert(slices.Clip(cluster), at, entry)
 }
 
 // CutOrigin removes the entry of an Origin from a cluster field. It returns a nil record if there

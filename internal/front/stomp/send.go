@@ -23,7 +23,9 @@ func (r *reader) convert(f *frame, body []byte) error {
 	m := &message.Message{Priority: defaultPriority, Timestamp: r.nowMS}
 	// A client that asks for a confirmation counts on the message being kept, unless a header says
 	// that it need not be.
-	_, m.Persistent = f.lookup("receipt")
+	if _, m.Persistent = f.lookup("receipt"); m.Persistent {
+		m.Marks = message.StoredUnasked
+	}
 	to, err := f.require("destination")
 	if err == nil && !namesOwnTemp(to) {
 		m.Destination, err = r.names.parse(to)
@@ -105,6 +107,7 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 		m.Priority = uint8(min(max(n, 0), 9))
 	case "persistent", "JMSDeliveryMode":
 		m.Persistent = asksForPersistence(h)
+		m.Marks &^= message.StoredUnasked
 	case "JMSReplyTo":
 		if !namesOwnTemp(h.value) {
 			m.ReplyTo, err = parseDestination(h.value, nil)

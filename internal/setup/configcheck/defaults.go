@@ -53,7 +53,7 @@ var defaults = []struct {
 			})
 		}},
 	{[]string{
-		"A STOMP SEND with a receipt is persistent unless it has persistent:false. A SUBSCRIBE with an",
+		"A STOMP SEND with a receipt is stored unless it has persistent:false. A SUBSCRIBE with an",
 		"unknown ack mode is refused, and so is an UNSUBSCRIBE that would delete an open subscription.",
 		"Write ack:auto, client or client-individual, and close a subscription by its id first."},
 		func(_ *config.Config, b *config.Broker) bool {
@@ -75,8 +75,8 @@ var defaults = []struct {
 	{[]string{
 		"Between Hopwire brokers, a virtual topic's queue collects messages on each broker, even while",
 		"nobody reads it; delete unused ones. A durable subscriber that changes its broker gets its",
-		"backlog, perhaps with flagged repeats, so allow one redelivery. After a start, sends to topics",
-		"wait up to 5 s for the known peers, so retire a peer that is gone for good."},
+		"backlog, perhaps with flagged repeats. After a start, sends to topics wait up to 5 s for the",
+		"known peers, so retire a peer that is gone for good."},
 		func(_ *config.Config, b *config.Broker) bool {
 			return len(b.Networks) > 0 && !b.RoamingClients
 		}},

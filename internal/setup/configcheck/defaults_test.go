@@ -38,7 +38,7 @@ func TestTheNotesNameWhatAFileDoesByDefault(t *testing.T) {
 		`set schedulerSupport="false"`: {a(),
 			testBroker{name: "a", attributes: `schedulerSupport="true"`}},
 		"hopwire retire NAME":       {a(to("b", duplex)), a(to("b", duplex+` inDoubtTimeout="1000"`))},
-		"allow one redelivery":      {a(to("b", duplex)), a()},
+		"with flagged repeats":      {a(to("b", duplex)), a()},
 		`set networkGroupLease="0"`: {a(to("b", duplex)), leased},
 	} {
 		hasStep := func(brokers ...testBroker) (string, bool) {

@@ -29,6 +29,7 @@ const (
 	Twice       Kind = "twice"        // a message arrived again after it was consumed
 	Unmarked    Kind = "unmarked"     // a message arrived again without the redelivered flag
 	Overcounted Kind = "overcounted"  // a message has a higher redelivery count than it had failures
+	Rejectable  Kind = "rejectable"   // the redelivered flag alone could have made a dead letter
 	Invented    Kind = "invented"     // a message was never sent, or was rolled back
 	Torn        Kind = "torn"         // a transaction had only some of its effects
 	Circling    Kind = "circling"     // a message returned to a broker too often
@@ -126,7 +127,8 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 		m.mesh = m.marks
 	}
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
-		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, delayChecker{x},
+		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, harmChecker{x},
+		delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
 		newDurableChecker(x), tailChecker{x}, transactionChecker{x}, keptChecker{x},
 		distanceChecker{x, map[journey]bool{}}}

@@ -320,6 +320,16 @@ func (c countChecker) delivered(d *sim.Delivery) {
 	}
 }
 
+// harmChecker verifies that a client with maximumRedeliveries=0 would show each message that no
+// consumer has given back. Such a client makes a dead letter of any other redelivered message.
+type harmChecker struct{ baseChecker }
+
+func (c harmChecker) delivered(d *sim.Delivery) {
+	if h := d.History; d.IsRejectable && h.Origin.At != nil && !h.MayHaveFailed() {
+		c.violate(Rejectable, "%s", h)
+	}
+}
+
 // loopChecker verifies that a message returns to a broker only by replay or a changed route, and at
 // growing intervals unless a consumer has come or become free. Without a policy, only Hopwire
 // brokers replay, and only among themselves.

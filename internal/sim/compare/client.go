@@ -311,7 +311,7 @@ func (r *receiver) take() {
 	d := r.next()
 	r.handle(d)
 	switch {
-	case r.rejectsMarked && d.RedeliveryCounter > 0:
+	case r.rejectsMarked && sim.ExceedsNoRedeliveries(d):
 		r.c.send(sim.PoisonAck(d))
 	case r.isTransacted:
 		tx := r.c.begin()

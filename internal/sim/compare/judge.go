@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/sim"
 )
 
 const (
@@ -196,7 +197,7 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 	isMarked := d.RedeliveryCounter > 0
 	// One broker makes no dead letter of what a non-durable subscriber rejects either.
 	isNonDurable := from.isFleeting && from.destination.IsTopic()
-	if isMarked && c.rejectsMarked && !isNonDurable {
+	if c.rejectsMarked && sim.ExceedsNoRedeliveries(d) && !isNonDurable {
 		m.isRejected = true
 	}
 	if isMarked && g.isStrict && !from.mayHaveDelivered(m) {

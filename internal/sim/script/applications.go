@@ -100,7 +100,8 @@ func (s *Script) sub(l line, n *sim.Node) error {
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
 		Durable: l.option("durable", ""), Exclusive: l.has("exclusive"),
 		Retroactive: l.has("retroactive"), RejectsMarked: l.has("rejectsMarked"),
-		Priority: int8(l.amount("priority", 0, math.MaxInt8))}
+		RejectsFlagged: l.has("rejectsFlagged"),
+		Priority:       int8(l.amount("priority", 0, math.MaxInt8))}
 	if group := l.option("shared", ""); group != "" {
 		spec.Shared = network.NewJMSSubscription("", group, !l.has("nondurable"))
 		spec.Refused = func(err error) { s.printf("%s is refused: %v", name, err) }
@@ -276,7 +277,7 @@ func (s *Script) messageOf(l line) (spec sim.MessageSpec, err error) {
 	spec = sim.MessageSpec{To: destination(l.word(1)), Volatile: l.has("volatile"),
 		Type: l.option("type", ""), Priority: new(uint8(l.amount("priority", 4, 9))),
 		Group: l.option("group", ""), GroupSequence: int32(l.number("groupSeq", 0)),
-		NoTimestamp: l.has("noTimestamp")}
+		NoTimestamp: l.has("noTimestamp"), StoredUnasked: l.has("receipt")}
 	if size := l.amount("body", 0, maxBodyBytes); size > 0 {
 		spec.Body = make([]byte, size)
 	}

@@ -117,7 +117,7 @@ func flagsOf(m *message.Message) uint64 {
 	set(flagBrokerSequence, m.BrokerSequence != 0)
 	set(flagRedelivery, m.RedeliveryCounter != 0)
 	set(flagPath, len(m.BrokerPath) > 0)
-	set(flagCluster, len(few.Cluster) > 0 || few.Origin != nil)
+	set(flagCluster, len(few.Cluster) > 0 || few.Origin != nil || m.Marks != 0)
 	set(flagTarget, few.TargetConsumer != message.ConsumerID{})
 	set(flagBlob, few.Blob != nil)
 	set(flagForeignID, m.ID.Text != "")
@@ -192,7 +192,7 @@ func encodeNumbers(b []byte, m *message.Message, has func(uint64) bool) []byte {
 		b = appendPath(b, m.BrokerPath)
 	}
 	if has(flagCluster) {
-		b = appendPath(b, m.Extra.ClusterWithOrigin())
+		b = appendPath(b, m.Marks.AddTo(m.Extras().ClusterWithOrigin()))
 	}
 	if has(flagTarget) {
 		b = appendProducer(b, message.ProducerID(m.Extra.TargetConsumer))
@@ -375,6 +375,7 @@ func (r *reader) extra(m *message.Message, has func(uint64) bool) {
 	few := m.Extras()
 	if has(flagCluster) {
 		few.Cluster, few.Origin = message.CutOrigin(r.path())
+		few.Cluster, m.Marks = message.CutMarks(few.Cluster)
 	}
 	if has(flagTarget) {
 		few.TargetConsumer = message.ConsumerID(r.producer())

@@ -42,6 +42,7 @@ func Message(r *rand.Rand, large bool) *message.Message {
 	}
 	extra := message.Extra{OriginalTransaction: g.transaction(), Cluster: g.path()}
 	m.Empty = uint16(len(m.Properties) % 4)
+	m.Marks = message.Marks(len(m.Content) % 4)
 	if g.yes() {
 		m.Expiration = expireFrom + r.Int64N(expireSpan)
 	}

@@ -51,6 +51,9 @@ type Exchange struct {
 	kept      map[message.BrokerID]*keptIDs
 	takers    map[*channels.Link]bool // the links whose peers take a copy of the ids
 	transfers map[*channels.Link]*transfer
+
+	lastSends      map[message.BrokerID]*lastSends
+	lastSendsParts map[*channels.Link]*channels.Parts
 }
 
 // New returns an Exchange without open questions. closeBridges may be nil.
@@ -71,6 +74,9 @@ func New(d Deps, closeBridges CloseBridges) *Exchange {
 		kept:         map[message.BrokerID]*keptIDs{},
 		takers:       map[*channels.Link]bool{},
 		transfers:    map[*channels.Link]*transfer{},
+
+		lastSends:      map[message.BrokerID]*lastSends{},
+		lastSendsParts: map[*channels.Link]*channels.Parts{},
 	}
 }
 

@@ -54,6 +54,7 @@ func (x *Exchange) Start(records []store.Record) {
 	x.restoreScopes(records)
 	x.restoreKept(records)
 	x.channels.Handle(forwardsKind, x.onForwards)
+	x.startLastSends()
 	if !x.rt.Roaming {
 		return
 	}

@@ -69,6 +69,7 @@ type sentPart struct {
 // LeaveIDs is for a stopping broker whose clients are finished. It calls done when the neighbours
 // have stored its ids, or after LeaveTime. It may call done before it returns.
 func (x *Exchange) LeaveIDs(done func()) {
+	x.leaveLastSends()
 	neighbours := x.idNeighbours()
 	hasIDs := x.rt.Stopping() && x.rt.Persistent && x.ingress.HasWindows()
 	if !hasIDs || len(neighbours) > network.MaxInquiryHops {

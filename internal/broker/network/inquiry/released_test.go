@@ -16,6 +16,8 @@ func TestCommandsAndRecordsKeepTheirBytes(t *testing.T) {
 	golden.JSON[forwardsCommand](t, `{"id":1, "topic":"T", "selectors":["", "k = 'x'"]}`)
 	golden.JSON[keptPart](t, `{"part":1, "destination":{"Kind":1, "Name":"Q"}, "ids":"AAAA",
 		"last":true, "peer":"ID:c", "at":2}`)
+	golden.JSON[lastSendsCommand](t, `{"neighbours":["ID:b"], "clients":[{"connection":"ID:c",
+		"highest":[2,1], "open":[{"producer":[1,1], "sequence":7}]}]}`)
 	golden.JSON[lastLink](t, `{"neverAsked":true, "user":{"user":"u", "groups":["g"], "names":["n"]}}`)
 }
 

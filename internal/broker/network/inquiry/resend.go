@@ -16,12 +16,13 @@ import (
 // AskAboutSends asks which of a user's messages other brokers have stored; see ingress.Peering. It
 // asks each neighbour, because a client does not say where it has been. Brokers further away are
 // not asked.
-func (x *Exchange) AskAboutSends(user string, sends []network.ClientSend, haveIDs bool,
-	done func(stored []bool, certain bool)) {
-	question := network.Control{Seen: true, User: user, Sends: sends}
-	isCovered := func(peer message.BrokerID) bool { return haveIDs && x.hasAllIDsOf(peer) }
+func (x *Exchange) AskAboutSends(r network.Resends, done func(stored []bool, certain bool)) {
+	question := network.Control{Seen: true, User: r.User, Sends: r.Sends}
+	isCovered := func(peer message.BrokerID) bool {
+		return (r.HaveIDs && x.hasAllIDsOf(peer)) || x.hadNoneOf(peer, r)
+	}
 	for _, peer := range x.neighbours() {
-		if isCovered(peer) { // its copy of the ids takes the place of its answer
+		if isCovered(peer) { // the ids that it has left take the place of its answer
 			question.Asked = append(question.Asked, peer)
 		}
 	}
@@ -29,7 +30,7 @@ func (x *Exchange) AskAboutSends(user string, sends []network.ClientSend, haveID
 	for _, l := range links {
 		question.Asked = append(question.Asked, l.Peer)
 	}
-	stored, left := make([]bool, len(sends)), len(links)
+	stored, left := make([]bool, len(r.Sends)), len(links)
 	if left == 0 {
 		x.rt.Soon(func() { done(stored, certain) })
 	}
@@ -69,7 +70,9 @@ func (x *Exchange) linksAboutSends(question network.Control) (links []*channels.
 	shared := map[message.BrokerID]int{}
 	for _, s := range sends {
 		for _, peer := range x.sharersOf(s.Destination) {
-			shared[peer]++
+			if !slices.Contains(question.Asked, peer) {
+				shared[peer]++
+			}
 		}
 	}
 	for _, peer := range slices.Sorted(maps.Keys(shared)) {

@@ -180,7 +180,8 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 		return
 	}
 	topic := p.dests.Get(e.Message.Destination)
-	m := topicroutes.WithTargets(e.Message, topicroutes.StoredTargets(n.durable, e))
+	m := topicroutes.WithTargets(n.durable.Dest.WithFailureMark(e),
+		topicroutes.StoredTargets(n.durable, e))
 	if p.rt.Roaming && p.dests.IsOfEarlierRun(e) && n.sub.Successor == 0 && network.SentAt(m) == 0 {
 		// The restart has taken the message's age, and the record of who has received it. A subscriber's
 		// next broker needs a time to decide whether to set the redelivered flag.

@@ -139,7 +139,7 @@ func (c *durableCopy) send(e *queue.Entry) {
 	if !c.wanted(m) || m.Expired(c.p.rt.Wall()) || c.via.Refuses(c.path[0], m) != "" {
 		return
 	}
-	m = withTargetConsumer(m, c.to)
+	m = withTargetConsumer(c.from.Dest.WithFailureMark(e), c.to)
 	m.RedeliveryCounter = max(1, e.RedeliveryCount())
 	c.unconfirmed = append(c.unconfirmed, seq)
 	c.bytes += size

@@ -215,7 +215,7 @@ func (*localHandover) DecideEntry(*queue.Entry, time.Duration) message.Decision 
 
 // Take implements queue.Subscriber.
 func (h *localHandover) Take(e *queue.Entry) bool {
-	j, m := h.p.journal, e.Message
+	j, m := h.p.journal, h.from.Dest.WithFailureMark(e)
 	group := j.Begin()
 	var moved *queue.Entry
 	to := h.to.BindingOf(h.p.dests.Get(m.Destination))

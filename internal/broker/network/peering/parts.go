@@ -72,8 +72,8 @@ func (p *Peering) StartParts(records []store.Record) {
 	p.inquiries.Start(records)
 }
 
-// LeaveIDs calls done once the neighbours of a stopping broker have stored its duplicateWindow ids,
-// or after a timeout.
+// LeaveIDs gives the neighbours of a stopping broker the ids of its clients' last sends, and its
+// duplicateWindow ids. It calls done once they have stored the latter, or after a timeout.
 func (p *Peering) LeaveIDs(done func()) { p.inquiries.LeaveIDs(done) }
 
 // Inquiries returns the part that queries other brokers about the messages that they have stored.
@@ -96,9 +96,8 @@ func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys [
 }
 
 // AskAboutSends implements ingress.Peering.
-func (h Hooks) AskAboutSends(user string, sends []network.ClientSend, haveIDs bool,
-	done func(stored []bool, certain bool)) {
-	h.p.inquiries.AskAboutSends(user, sends, haveIDs, done)
+func (h Hooks) AskAboutSends(r network.Resends, done func(stored []bool, certain bool)) {
+	h.p.inquiries.AskAboutSends(r, done)
 }
 
 // MayHaveSends implements ingress.Peering.

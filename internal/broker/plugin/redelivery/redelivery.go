@@ -15,9 +15,6 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// delayProperty holds the delay in ms that a message has waited before this delivery.
-const delayProperty = "redeliveryDelay"
-
 // Plugin implements plugin.Plugin and dest.DeadLetterHandler.
 type Plugin struct {
 	cfg       *policy.Redelivery
@@ -67,7 +64,8 @@ func (p *Plugin) Take(l dest.DeadLetter) {
 	}
 	m, delay := l.Message.Clone(), delayOf(r, l.Redelivery, p.host.Rand)
 	m.RedeliveryCounter = min(l.Redelivery, math.MaxInt32-1) + 1
-	err := m.SetProperties(message.Property{Name: delayProperty, Value: delay.Milliseconds()})
+	err := m.SetProperties(message.Property{Name: message.RedeliveryDelay,
+		Value: delay.Milliseconds()})
 	if err == nil && l.From.Durable != nil {
 		err = l.From.Durable.Postpone(m, delay)
 	}
