@@ -24,6 +24,7 @@ import (
 	"hopwire/internal/security/oidc"
 	"hopwire/internal/security/throttle"
 	"hopwire/internal/web/api"
+	"hopwire/internal/web/classic"
 )
 
 // AnyRole in a list of roles matches every user.
@@ -168,7 +169,7 @@ func (s *Server) admit(w http.ResponseWriter, r *http.Request, l *logins,
 // reportRefusedLogin leaves out a request without credentials, with which many clients begin.
 func (s *Server) reportRefusedLogin(r *http.Request, x *refusal) {
 	if r.Header.Get("Authorization") != "" {
-		user, _, _ := r.BasicAuth()
+		user, _, _ := classic.BasicAuth(r)
 		x.report(s.options.OnRefusedLogin, r.RemoteAddr, user)
 	}
 }
@@ -218,7 +219,7 @@ type credentials func() (_ access.Login, given bool)
 
 // credentialsOf reads the credentials of a request. A token counts as a password.
 func (l *logins) credentialsOf(r *http.Request) credentials {
-	user, password, given := r.BasicAuth()
+	user, password, given := classic.BasicAuth(r)
 	if token, isBearer := bearerOf(r); isBearer {
 		password, given = token, true
 	}

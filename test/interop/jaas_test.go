@@ -60,6 +60,31 @@ func probe(d *jms.Driver, o jms.ConnectOptions) string {
 	return fmt.Sprint(writable)
 }
 
+func TestLoginFilesInJavasEncodingGiveTheSameUsersAsInActiveMQ(t *testing.T) {
+	need.Slow(t)
+	t.Parallel()
+	long := strings.Repeat("x", 1100)
+	eachKind(t, oneBroker(func(t *testing.T, k broker.Kind) {
+		d := jms.Start(t, jms.V5)
+		b := broker.New(t, k, broker.Options{
+			Plugins: probedPermissions() + `<jaasAuthenticationPlugin configuration="realm"/>`})
+		putFiles(t, b, map[string]string{
+			"login.config": `realm { @PropertiesLoginModule required
+				@properties.user=users @properties.group=groups; };`,
+			"users": "orders=secret1\nbilling=Gr\xfc\xdfe2\nb\xfcro=secret3\nlast=caf\xe9\n" +
+				"control=\x80\x9f\nlong=" + long + "\xe9\n",
+			"groups": "staff=orders,b\xfcro,billing,last,control,long\n"})
+		b.Restart()
+		for user, password := range map[string]string{"orders": "secret1", "billing": "Grüße2",
+			"büro": "secret3", "last": "café", "control": "\u0080\u009f", "long": long + "é"} {
+			got := probe(d, jms.ConnectOptions{URL: b.URL(), User: user, Password: password})
+			if got != "[any staff]" {
+				t.Errorf("%s: %s", user, got)
+			}
+		}
+	}))
+}
+
 func TestJAASLetsTheSameUsersInAsInActiveMQ(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()

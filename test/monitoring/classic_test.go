@@ -175,6 +175,7 @@ func TestAPostIsReadAsAServletReadsIt(t *testing.T) {
 	p := s.connect("p")
 	queue := p.consumer(client.Queue("Q"))
 	const path, form = "/api/message/Q?type=queue", "application/x-www-form-urlencoded"
+	long := strings.Repeat("x", 2000)
 	for _, c := range []struct{ query, contentType, body, want string }{
 		{"&ct=a;b", form, "body=a;b", "a;b [{ct a;b}]"},
 		{"", form, "a=1&b=2", " [{a 1} {b 2}]"},
@@ -186,6 +187,13 @@ func TestAPostIsReadAsAServletReadsIt(t *testing.T) {
 		{"", "text/xml; charset=windows-1252", "\x80\x9f\xe9", "€Ÿé []"},
 		{"", "text/xml; charset=UTF-16", "\xff\xfeh\x00\xe9\x00", "hé []"},
 		{"", "text/xml; charset=UTF-16", "\x00h\x00\xe9", "hé []"},
+		{"", "text/plain", "h\xe9", "hé []"},
+		{"", "text/xml", long + "\xe9", long + "é []"},
+		{"", "text/xml", long + "é", long + "é []"},
+		{"&q=%E9", form, "body=h%E9&n=%C3%A9", "hé [{n é} {q é}]"},
+		{"", "text/plain; charset=UTF-16", "\xff\xfd", "\ufffd []"},
+		{"", "text/plain; charset=GB2312", "\xd6\xd0", "中 []"},
+		{"", "text/plain; charset=MS932", "\x93\xfa", "日 []"},
 		{"", "text/plain; charset=koi8-r", "\xc1", "а []"},
 		{"", "text/plain; charset=unknown", "plain", "plain []"},
 	} {
@@ -199,7 +207,6 @@ func TestAPostIsReadAsAServletReadsIt(t *testing.T) {
 	}
 	s.do(http.MethodPost, path, "\xc1", "Content-Type", "text/plain; charset=unknown").
 		expect(t, 415, "UTF-8")
-	s.do(http.MethodPost, path, "h\xe9", "Content-Type", "text/plain").expect(t, 415, "UTF-8")
 	s.do(http.MethodPost, path, "abc", "Content-Type", "text/plain; charset=utf-16").
 		expect(t, 415, "not valid")
 	s.post(path, "body=%zz").expect(t, 400, "cannot be read")

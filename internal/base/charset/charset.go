@@ -1,15 +1,20 @@
 // Package charset turns the bytes of a file or a request into text, with golang.org/x/text.
 //
-// It guesses no encoding. Bytes that mean nothing in their encoding give a text that is not valid
-// UTF-8 at that place. So the caller can pass over them in a comment, and refuse the one entry that
-// has them.
+// Only Undeclared chooses an encoding. Elsewhere, bytes that mean nothing in their encoding give a
+// text that is not valid UTF-8 at that place. So the caller can pass over them in a comment, and
+// refuse the one entry that has them.
 package charset
 
 import (
 	"bytes"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
+	htmlcharset "golang.org/x/net/html/charset"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 )
 
@@ -19,14 +24,18 @@ const (
 	Latin1 = "ISO-8859-1"
 )
 
-// What to tell the user about a line that is not valid UTF-8.
+// What to tell the user about a line with bytes that mean nothing in its encoding.
 const (
 	InvalidLine = "the line is not valid UTF-8"
 	SaveAsUTF8  = "save the file as UTF-8"
 )
 
-// byteOrderMark begins some files in UTF-8. Notepad adds it.
-const byteOrderMark = "\ufeff"
+// The byte order marks. Notepad adds that of UTF-8 to some files.
+const (
+	markOfUTF8    = "\ufeff"
+	markOfUTF16LE = "\xff\xfe"
+	markOfUTF16BE = "\xfe\xff"
+)
 
 // Text decodes a file that is UTF-8, or UTF-16 with a byte order mark.
 func Text(data []byte) string { return File(data, UTF8) }
@@ -34,29 +43,97 @@ func Text(data []byte) string { return File(data, UTF8) }
 // File decodes a file in the named encoding, or in UTF-16 if it has that byte order mark. The mark
 // of UTF-8 is only removed, because Java too reads such a file in the named encoding.
 func File(data []byte, name string) string {
-	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
+	if IsUTF16(data) {
 		name = "UTF-16"
 	}
-	return Decode(bytes.TrimPrefix(data, []byte(byteOrderMark)), name)
+	return Decode(bytes.TrimPrefix(data, []byte(markOfUTF8)), name)
+}
+
+// IsUTF16 reports whether data begins with a byte order mark of UTF-16.
+func IsUTF16(data []byte) bool {
+	return bytes.HasPrefix(data, []byte(markOfUTF16LE)) || bytes.HasPrefix(data, []byte(markOfUTF16BE))
+}
+
+// sampleBytes is how much of its input DetermineEncoding reads.
+const sampleBytes = 1024
+
+// Undeclared decodes a name, a password or a body that Java reads as ISO 8859-1, but that its
+// author may have written in UTF-8.
+func Undeclared(raw string) string {
+	// DetermineEncoding ignores the last character and all bytes after sampleBytes, and it obeys a
+	// byte order mark or a <meta> element. So its sample has a blank for each run of ASCII, and a
+	// blank at each end.
+	sample := []byte{' '}
+	for i := 0; i < len(raw) && len(sample) < sampleBytes; i++ {
+		if raw[i] >= utf8.RuneSelf {
+			sample = append(sample, raw[i])
+		} else if sample[len(sample)-1] != ' ' {
+			sample = append(sample, ' ')
+		}
+	}
+	if _, name, _ := htmlcharset.DetermineEncoding(append(sample, ' '), ""); name == "utf-8" {
+		return raw
+	}
+	// The other answer is Windows-1252, which differs from Java's reading in the bytes 0x80 to 0x9F.
+	text, _ := charmap.ISO8859_1.NewDecoder().String(raw) // each byte is a character
+	return text
+}
+
+// ToLatin1 returns the bytes of a text in ISO 8859-1. A text with other characters stays as it is.
+func ToLatin1(text string) string {
+	if raw, err := charmap.ISO8859_1.NewEncoder().String(text); err == nil {
+		return raw
+	}
+	return text
 }
 
 // Decode decodes bytes in the named encoding. Of an unknown encoding, it accepts only ASCII.
 func Decode(data []byte, name string) string {
-	name = Canonical(name)
-	if name == UTF8 {
-		return string(data)
+	raw := string(data)
+	switch name = Canonical(name); {
+	case name == UTF8:
+		return raw
+	case name == "UTF-16" && strings.HasPrefix(raw, markOfUTF16LE):
+		name = "UTF-16LE"
+		raw = raw[len(markOfUTF16LE):]
+	case name == "UTF-16":
+		name = "UTF-16BE"
+		raw = strings.TrimPrefix(raw, markOfUTF16BE)
 	}
-	encoding, _ := ianaindex.IANA.Encoding(name) // nil for an unknown name
-	if encoding == nil {
-		encoding, _ = ianaindex.IANA.Encoding("US-ASCII")
+	e := lookUp(name)
+	text, _ := e.NewDecoder().String(raw) // it writes U+FFFD for what it cannot read
+	if !strings.ContainsRune(text, utf8.RuneError) {
+		return text
 	}
-	text, _ := encoding.NewDecoder().String(string(data)) // it replaces what it cannot read
+	// UTF-16 and GB18030 can also encode U+FFFD itself. Only then does the text give its bytes back.
+	if encoded, err := e.NewEncoder().String(text); err == nil && encoded == raw {
+		return text
+	}
 	return strings.ReplaceAll(text, "\ufffd", "\xff")
 }
 
-// javaNames has names that Java accepts and IANA does not, without their punctuation.
+// codePage matches Java's names for the code pages of Windows, such as MS949 and x-windows-874.
+var codePage = regexp.MustCompile(`(?i)^(?:ms|x-windows-)(\d+)$`)
+
+// lookUp returns the encoding of a name, or ASCII for an unknown name. IANA's table is first,
+// because that of HTML takes some ISO encodings for their extensions by Windows.
+func lookUp(name string) encoding.Encoding {
+	for _, spelling := range []string{name, strings.ReplaceAll(name, "_", "-"),
+		codePage.ReplaceAllString(name, "windows-$1")} {
+		if e, _ := ianaindex.IANA.Encoding(spelling); e != nil { // nil also if x/text lacks it
+			return e
+		}
+		if e, err := htmlindex.Get(spelling); err == nil {
+			return e
+		}
+	}
+	ascii, _ := ianaindex.IANA.Encoding("US-ASCII") // the table has that name
+	return ascii
+}
+
+// javaNames has the names that callers compare, and Java's spellings of them without punctuation.
 var javaNames = map[string]string{
-	"UTF8": UTF8, "ISO88591": Latin1, "CP1252": "windows-1252", "WINDOWS1252": "windows-1252",
+	"UTF8": UTF8, "ISO88591": Latin1, "88591": Latin1,
 	"UTF16": "UTF-16", "UTF16BE": "UTF-16BE", "UTF16LE": "UTF-16LE",
 	"USASCII": UTF8, // UTF-8 includes it, and files that declare it often have more
 }

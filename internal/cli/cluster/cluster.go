@@ -113,7 +113,7 @@ func Open(dir string) (*Cluster, error) {
 // Parse is Open with a given content of RecordFile.
 func Parse(dir string, data []byte) (*Cluster, error) {
 	path := filepath.Join(dir, RecordFile)
-	file := properties.Read(data)
+	file := properties.Parse(charset.Text(data))
 	if len(file.Invalid) > 0 {
 		return nil, inputErrorf("%s:%d: %s; %s", path, file.Invalid[0].Line, charset.InvalidLine,
 			charset.SaveAsUTF8)

@@ -38,12 +38,11 @@ const maxProblems = 10
 
 // ParseRealm parses a jetty-realm.properties file. It fails if no user in it could log in.
 func ParseRealm(data []byte) (*Realm, error) {
-	text := charset.Text(data)
-	if strings.ContainsRune(text, 0) {
+	if strings.ContainsRune(charset.Text(data), 0) {
 		return nil, advice.New("the file has NUL bytes, as in UTF-16", "save it as UTF-8")
 	}
 	r := &Realm{users: map[string]user{}}
-	file := properties.Parse(text)
+	file := properties.ReadLists(data)
 	for _, e := range file.Invalid[:min(len(file.Invalid), maxProblems)] {
 		r.Problems = append(r.Problems, advice.New(fmt.Sprintf(
 			"line %d is not valid UTF-8, so its user cannot log in", e.Line), charset.SaveAsUTF8))
@@ -109,6 +108,17 @@ func parseUser(line string) (u user, err error) {
 // Check returns a user's roles if the password is right. Its time depends on neither.
 func (r *Realm) Check(name, password string) (roles []string, ok bool) {
 	u, known := r.users[name]
+	matches := u.hasSecret(password)
+	// Jetty hashes the bytes of ISO 8859-1, and a tool such as md5sum those of UTF-8.
+	matchesAsInJetty := u.hasSecret(charset.ToLatin1(password)) && (u.md5 || u.crypt)
+	if !known || (!matches && !matchesAsInJetty) {
+		return nil, false
+	}
+	return u.roles, true
+}
+
+// hasSecret reports whether the bytes of a password are the user's password, or have its hash.
+func (u user) hasSecret(password string) bool {
 	digest := md5.Sum([]byte(password))
 	hash := unixCrypt(password, u.salt)
 	switch {
@@ -118,10 +128,7 @@ func (r *Realm) Check(name, password string) (roles []string, ok bool) {
 		password = hash
 	}
 	given := sha256.Sum256([]byte(password))
-	if subtle.ConstantTimeCompare(given[:], u.secret[:]) == 0 || !known {
-		return nil, false
-	}
-	return u.roles, true
+	return subtle.ConstantTimeCompare(given[:], u.secret[:]) == 1
 }
 
 // stockLogins are the users and passwords in the files that ActiveMQ and Karaf ship.

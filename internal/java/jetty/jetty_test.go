@@ -1,7 +1,9 @@
 package jetty
 
 import (
+	"crypto/md5"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -82,14 +84,14 @@ func TestTheUnixHashOfAStockPasswordAdmitsOnlyThatPassword(t *testing.T) {
 	}
 }
 
-func TestALineThatIsNotUTF8FailsAlone(t *testing.T) {
-	realm, err := ParseRealm([]byte("# \xe4\nann: 5€, admin\nbob: old, admin\nbob: \xe4, admin"))
-	if err != nil || len(realm.Problems) != 1 ||
-		!strings.Contains(realm.Problems[0].Error(), "line 4 is not valid UTF-8") {
+func TestEachNamePasswordAndRoleMayBeInJavasEncodingOrInUTF8(t *testing.T) {
+	realm, err := ParseRealm([]byte("# \xe4\nann: 5€, k\xe4ufer\nbob: old, admin\nbob: \xe4, admin\n" +
+		fmt.Sprintf("j\xfcrgen: MD5:%x\nzoë: MD5:%x", md5.Sum([]byte("\xe4")), md5.Sum([]byte("ä")))))
+	if err != nil || len(realm.Problems) > 0 || fmt.Sprint(realm.Roles()["ann"]) != "[käufer]" {
 		t.Fatalf("%+v, %v", realm, err)
 	}
 	for login, want := range map[[2]string]bool{{"ann", "5€"}: true, {"bob", "old"}: false,
-		{"bob", "ä"}: false, {"bob", "\xe4"}: false} {
+		{"bob", "ä"}: true, {"jürgen", "ä"}: true, {"zoë", "ä"}: true, {"zoë", "ö"}: false} {
 		if _, got := realm.Check(login[0], login[1]); got != want {
 			t.Errorf("the login %q succeeds: %t", login, got)
 		}

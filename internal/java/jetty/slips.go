@@ -14,7 +14,7 @@ import (
 // Slips finds the lines of a realm's file that are valid, but probably not what was meant. roles
 // are those that give a permission. No result quotes what follows a name, which may be a password.
 func Slips(data []byte, roles []string) (slips []advice.Advice) {
-	file := properties.Read(data)
+	file := properties.ReadLists(data)
 	lines, repeated := file.Values, file.Repeated
 	slices.Sort(repeated)
 	for _, name := range slices.Sorted(maps.Keys(lines)) {

@@ -69,6 +69,11 @@ func Parse(passwordFile, accessFile []byte) (*Users, error) {
 	isContinued := false
 	for line := range strings.Lines(charset.Text(passwordFile)) {
 		words := strings.Fields(line)
+		if !charset.IsUTF16(passwordFile) {
+			for i, word := range words {
+				words[i] = charset.Undeclared(word)
+			}
+		}
 		isEntry := len(words) > 1 && !strings.ContainsAny(words[0][:1], "#!") && words[1] != `\`
 		if isEntry {
 			delete(all.users, words[0]) // the last line of a user counts
@@ -76,7 +81,7 @@ func Parse(passwordFile, accessFile []byte) (*Users, error) {
 		// In properties, = and : separate the name from the value. Elsewhere the readings agree.
 		beginsWithSeparator := isEntry && len(words[1]) > 1 && strings.ContainsAny(words[1][:1], "=:")
 		mayDiffer := isContinued || beginsWithSeparator || strings.Contains(line, `\`)
-		if isEntry && mayDiffer && utf8.ValidString(line) {
+		if isEntry && mayDiffer && utf8.ValidString(strings.Join(words, " ")) {
 			_ = add(words[0], words[1:]) // the other reading reports a mistake
 		}
 		isContinued = strings.HasSuffix(strings.TrimSpace(line), `\`)

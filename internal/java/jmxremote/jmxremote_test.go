@@ -61,3 +61,16 @@ func TestAPasswordMayBeginWithASeparatorOfProperties(t *testing.T) {
 		}
 	}
 }
+
+func TestEachNameAndPasswordMayBeInJavasEncodingOrInUTF8(t *testing.T) {
+	all, err := Parse([]byte("j\xfcrgen caf\xe9\nzoë 5€\nren\xe9 a\\b\xe9"),
+		[]byte("jürgen readonly\nzo\xeb readwrite\nren\xe9 readonly"))
+	if err != nil || len(all.Problems) > 0 {
+		t.Fatalf("%+v, %v", all, err)
+	}
+	for name, password := range map[string]string{"jürgen": "café", "zoë": "5€", "rené": `a\bé`} {
+		if _, ok := all.Check(name, password); !ok {
+			t.Errorf("%s cannot log in", name)
+		}
+	}
+}

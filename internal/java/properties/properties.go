@@ -66,7 +66,7 @@ type File struct {
 	Values map[string]string
 	// Repeated has a key for each line that replaces an earlier one.
 	Repeated []string
-	// Invalid has the entries that are not valid UTF-8.
+	// Invalid has the entries with bytes that mean nothing in their encoding.
 	Invalid []Entry
 }
 
@@ -76,8 +76,28 @@ type Entry struct {
 	Line int // on which the entry begins, from 1
 }
 
-// Read parses a file that is UTF-8, or has a byte order mark.
-func Read(data []byte) File { return Parse(charset.Text(data)) }
+// Read parses a file that Java reads as ISO 8859-1. Each key and each value may also be UTF-8, so a
+// byte in one of them never changes another. A file with the byte order mark of UTF-16 is UTF-16.
+func Read(data []byte) File { return read(data, charset.Undeclared) }
+
+// ReadLists is Read for a file whose values are lists with commas, such as the members of a group.
+// Each item of a list may have its own encoding.
+func ReadLists(data []byte) File {
+	return read(data, func(list string) string {
+		items := strings.Split(list, ",")
+		for i, item := range items {
+			items[i] = charset.Undeclared(item)
+		}
+		return strings.Join(items, ",")
+	})
+}
+
+func read(data []byte, decodeValue func(string) string) File {
+	if charset.IsUTF16(data) {
+		return Parse(charset.Text(data))
+	}
+	return parse(charset.Text(data), charset.Undeclared, decodeValue)
+}
 
 // Decode returns the Values of Parse.
 func Decode(text string) map[string]string { return Parse(text).Values }
@@ -85,14 +105,22 @@ func Decode(text string) map[string]string { return Parse(text).Values }
 // Parse parses properties. It handles comments (# and !), the separators =, : and white space,
 // continuation lines, \uXXXX and the usual escapes. It accepts any input.
 func Parse(text string) File {
+	unchanged := func(s string) string { return s }
+	return parse(text, unchanged, unchanged)
+}
+
+func parse(text string, decodeKey, decodeValue func(string) string) File {
 	f := File{Values: map[string]string{}}
 	for _, line := range logical(text) {
 		key, value := split(line.text)
+		key = decodeKey(key)
+		value = decodeValue(value)
+		isValid := utf8.ValidString(key) && utf8.ValidString(value)
 		key = unescape(key)
 		if _, found := f.Values[key]; found {
 			f.Repeated = append(f.Repeated, key)
 		}
-		if utf8.ValidString(line.text) {
+		if isValid {
 			f.Values[key] = unescape(value)
 			continue
 		}

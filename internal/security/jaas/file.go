@@ -31,13 +31,27 @@ type polledFile interface {
 // warnFunc reports a suspect entry of a file.
 type warnFunc func(text, consequence, fix string)
 
+// format says how to read one kind of properties file.
+type format[T any] struct {
+	read  func(data []byte) properties.File
+	parse func(values map[string]string, warn warnFunc) T
+}
+
+// The kinds of files. Where a value is a list, each of its items may have its own encoding.
+var (
+	passwordsFormat  = format[passwords]{properties.Read, parsePasswords}
+	subjectsFormat   = format[subjects]{properties.Read, parseSubjects}
+	groupsFormat     = format[memberships]{properties.ReadLists, parseGroups}
+	karafUsersFormat = format[map[string]karafUser]{properties.ReadLists, parseKarafUsers}
+)
+
 // file is a properties file, parsed into a T.
 type file[T any] struct {
 	path   string
 	reload bool
 	read   func(path string) ([]byte, error)
 	cipher *jasypt.Cipher // nil unless values are decrypted
-	parse  func(values map[string]string, warn warnFunc) T
+	format format[T]
 
 	mu     sync.Mutex                 // serializes reading
 	latest atomic.Pointer[version[T]] // nil before the first read
@@ -62,8 +76,8 @@ const (
 	moduleFails         = "the login module lets nobody in"
 )
 
-func addFile[T any](b builder, path string, parse func(map[string]string, warnFunc) T) *file[T] {
-	f := &file[T]{path: path, reload: b.isTrue("reload"), read: b.env.ReadFile, parse: parse}
+func addFile[T any](b builder, path string, of format[T]) *file[T] {
+	f := &file[T]{path: path, reload: b.isTrue("reload"), read: b.env.ReadFile, format: of}
 	if b.isTrue("decrypt") {
 		f.cipher = &jasypt.Cipher{Algorithm: b.options["algorithm"],
 			Password: b.env.Getenv(jasypt.PasswordVariable)}
@@ -134,12 +148,11 @@ func unchanged(a, b os.FileInfo) bool {
 }
 
 func (f *file[T]) decode(data []byte, v *version[T]) {
-	text := charset.Text(data)
-	if strings.ContainsRune(text, 0) {
+	if strings.ContainsRune(charset.Text(data), 0) {
 		v.failure = &Problem{Broken, f.path, 0, hasNULBytes, moduleFails, saveAsUTF8}
 		return
 	}
-	parsed := properties.Parse(text)
+	parsed := f.format.read(data)
 	values, repeated := parsed.Values, parsed.Repeated
 	if f.cipher != nil {
 		if err := decrypt(values, jasypt.PasswordVariable, *f.cipher); err != nil {
@@ -171,7 +184,7 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 			}
 		}
 	}
-	v.content = f.parse(values, warn)
+	v.content = f.format.parse(values, warn)
 }
 
 func (f *file[T]) name() string { return f.path }

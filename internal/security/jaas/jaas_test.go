@@ -304,7 +304,8 @@ func TestFilesInAnotherEncodingAreReported(t *testing.T) {
 		{files{"users": "\xff\xfeu\x00=\x00p\x00"}, ""},
 		{files{"users": "# \xe4\nu=ä"}, ""},
 		{files{"users": "u=5€"}, ""},
-		{files{"users": "u=p\nv=\xe4"}, "users:2: the line is not valid UTF-8"},
+		{files{"users": "u=p\nv=\xe4"}, ""},
+		{files{"users": "\xff\xfeu\x00=\x00p\x00\n\x00v\x00=\x00p"}, "users:2: the line is not valid"},
 	} {
 		f := setUp(t, byPassword, files{"users": "u=p", "groups": "g=u"})
 		f.write(c.changed)
@@ -313,5 +314,38 @@ func TestFilesInAnotherEncodingAreReported(t *testing.T) {
 			(len(problems) == 0) != (c.want == "") {
 			t.Errorf("%q: the problems are %s, want %q", c.changed, got, c.want)
 		}
+	}
+}
+
+func TestEachNameAndPasswordMayBeInJavasEncodingOrInUTF8(t *testing.T) {
+	long := strings.Repeat("x", 1100)
+	f := setUp(t, byPassword, files{
+		"users": "orders=p\nbilling=Gr\xfc\xdfe2\nb\xfcro=5€\nrené=caf\xe9\nzoë=café\n" +
+			"comma=\xc4\xa7,\xe9\nlong=" + long + "\xe9\nlonger=" + long + "é\n",
+		"groups": "staff=orders,b\xfcro,billing,rené," + long + ",zo\xeb\nk\xe4ufer=rené\n"})
+	f.expect("orders", "p", "orders [staff]")
+	f.expect("billing", "Grüße2", "billing [staff]")
+	f.expect("büro", "5€", "büro [staff]")
+	f.expect("rené", "café", "rené [käufer staff]")
+	f.expect("zoë", "café", "zoë [staff]")
+	f.expect("comma", "Ä§,é", "comma []")
+	f.expect("long", long+"é", "long []")
+	f.expect("longer", long+"é", "longer []")
+	f.expect("zoë", "cafÃ©", "the password is wrong")
+	if problems := f.Check(); len(problems) > 0 {
+		t.Errorf("the problems are %v", problems)
+	}
+}
+
+func TestSubjectsAndKarafsUsersMayBeInJavasEncoding(t *testing.T) {
+	ignore := func(string, string, string) {}
+	read := subjectsFormat.read([]byte("j\xfcrgen=CN=J\xfcrgen, O=B\xfcro\nzoë=CN=Zoë"))
+	want := map[string]string{"jürgen": "CN=Jürgen, O=Büro", "zoë": "CN=Zoë"}
+	if fmt.Sprint(read.Values) != fmt.Sprint(want) {
+		t.Errorf("the subjects are %q", read.Values)
+	}
+	read = karafUsersFormat.read([]byte("j\xfcrgen=5€,k\xe4ufer"))
+	if roles := parseKarafUsers(read.Values, ignore)["jürgen"].roles; fmt.Sprint(roles) != "[käufer]" {
+		t.Errorf("the roles are %q", roles)
 	}
 }

@@ -35,8 +35,8 @@ func (b builder) module(class string) (module, error) {
 	switch class {
 	case activeMQ + "PropertiesLoginModule":
 		return propertiesModule{
-			users:  addFile(b, b.path("properties.user", "user"), parsePasswords),
-			groups: addFile(b, b.path("properties.group", "group"), parseGroups)}, nil
+			users:  addFile(b, b.path("properties.user", "user"), passwordsFormat),
+			groups: addFile(b, b.path("properties.group", "group"), groupsFormat)}, nil
 	case activeMQ + "TextFileCertificateLoginModule":
 		for _, name := range []string{"textfiledn.user", "textfiledn.group"} {
 			if b.options[activeMQ+name] == "" {
@@ -44,8 +44,8 @@ func (b builder) module(class string) (module, error) {
 			}
 		}
 		return certificateModule{
-			users:  addFile(b, b.path("textfiledn.user", ""), parseSubjects),
-			groups: addFile(b, b.path("textfiledn.group", ""), parseGroups)}, nil
+			users:  addFile(b, b.path("textfiledn.user", ""), subjectsFormat),
+			groups: addFile(b, b.path("textfiledn.group", ""), groupsFormat)}, nil
 	case activeMQ + "GuestLoginModule":
 		return guestModule{user: cmp.Or(b.options[activeMQ+"guest.user"], "guest"),
 			group:               cmp.Or(b.options[activeMQ+"guest.group"], "guests"),
@@ -68,7 +68,7 @@ func (b builder) module(class string) (module, error) {
 	case httpClass:
 		return b.http()
 	case karafClass:
-		users := addFile(b, cmp.Or(b.options["users"], b.env.KarafUsers), parseKarafUsers)
+		users := addFile(b, cmp.Or(b.options["users"], b.env.KarafUsers), karafUsersFormat)
 		users.reload = true // Karaf reads it at each login
 		return karafModule{users}, nil
 	}

@@ -132,7 +132,7 @@ func weakConsoleUsers(w *config.Web) (users []string) {
 	}
 	stock := realm.StockUsers()
 	text, _ := config.ReadRegularFile(w.Users) // it has just been read
-	lines := properties.Read(text).Values
+	lines := properties.ReadLists(text).Values
 	for _, user := range slices.Sorted(maps.Keys(lines)) {
 		written, _, _ := strings.Cut(lines[user], ",")
 		password, _ := jetty.Deobfuscate(strings.TrimSpace(written)) // a damaged one admits nobody

@@ -104,19 +104,28 @@ var errCharset = errors.New("the text is not valid in its charset; send it as UT
 	" charset in Content-Type")
 
 // decode converts a text to UTF-8. A text in UTF-8 stays as it is, even with a byte order mark,
-// because it is the application's data.
+// because it is the application's data. Without a charset, ActiveMQ reads a body as ISO 8859-1.
 func decode(raw, name string) (string, error) {
-	text := raw
+	var text string
 	switch {
 	case charset.Canonical(name) == charset.UTF8 && !strings.EqualFold(name, "US-ASCII"):
 		return raw, nil
 	case name != "":
 		text = charset.Decode([]byte(raw), name)
-	case !strings.HasPrefix(raw, "\ufeff"):
+	case charset.IsUTF16([]byte(raw)):
 		text = charset.Text([]byte(raw))
+	default:
+		text = charset.Undeclared(raw)
 	}
 	if !utf8.ValidString(text) {
 		return "", errCharset
 	}
 	return text, nil
+}
+
+// BasicAuth is r.BasicAuth for clients of either encoding. ActiveMQ's web server reads the name and
+// the password as ISO 8859-1, which Python's requests sends. Browsers and curl send UTF-8.
+func BasicAuth(r *http.Request) (user, password string, given bool) {
+	user, password, given = r.BasicAuth()
+	return charset.Undeclared(user), charset.Undeclared(password), given
 }

@@ -91,7 +91,7 @@ func destinationOf(r *http.Request) (*client.Destination, error) {
 // connect logs in to the broker with the request's credentials.
 func connect(r *http.Request, ops operate.Operations, mode client.AckMode,
 ) (*client.Conn, *client.Session, error) {
-	user, password, _ := r.BasicAuth()
+	user, password, _ := BasicAuth(r)
 	conn, err := operate.Connect(r.Context(), ops, client.WithLogin(user, password))
 	if err != nil {
 		return nil, nil, err
