@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/web/jolokia"
 )
 
 // checkCommand is hopwire check.
@@ -129,6 +130,7 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 		file, err := readInTime(ctx, path, func() (*configcheck.File, error) {
 			file := configcheck.Read(path, o)
 			checkHTTPPeers(file)
+			checkJolokiaPolicy(file)
 			c.checkJMX(file)
 			return file, nil
 		})
@@ -151,6 +153,20 @@ func checkHTTPPeers(f *configcheck.File) {
 			Rule: configcheck.HTTPPeers, Pos: f.Config.Broker().Pos, Text: err.Error(),
 			Consequence: "no address counts as listed, so --all-brokers reaches no other broker",
 			Fix:         "correct " + allbrokers.FileName, StrictOnly: true})
+	}
+}
+
+// checkJolokiaPolicy adds a finding if jolokia-access.xml has a mistake. A flag can open the HTTP
+// port, so the file also counts for a configuration without a web server.
+func checkJolokiaPolicy(f *configcheck.File) {
+	if f.Config == nil {
+		return
+	}
+	if _, err := jolokia.ReadPolicy(f.Config.JolokiaPolicy); err != nil {
+		f.Findings = append(f.Findings, configcheck.Finding{Level: configcheck.NotServed,
+			Rule: configcheck.JolokiaPolicy, Pos: f.Config.Broker().Pos, Text: err.Error(),
+			Consequence: "Jolokia refuses all requests", Fix: "correct that file",
+			StrictOnly: f.Config.Web == nil})
 	}
 }
 

@@ -169,7 +169,8 @@ const jmxStaysClosed = "the JMX port stays closed, because it would be less prot
 	" ActiveMQ's: "
 
 // JMXFindings returns what hopwire check reports about the JMX port of a file, for a start with
-// these options. Without an address, it reports what would keep the file's port closed.
+// these options. Without an address, it reports what would keep the file's port closed, and the
+// users of its password file who could not log in.
 func JMXFindings(c *config.Config, o JMXOptions) (findings []configcheck.Finding) {
 	isAsked := o.Address != ""
 	if !isAsked && !c.JMX.IsAskedFor {
@@ -188,7 +189,8 @@ func JMXFindings(c *config.Config, o JMXOptions) (findings []configcheck.Finding
 		if isClosed && c.JMX.Unserved != "" {
 			f.Level, f.StrictOnly = configcheck.NotServed, !c.JMX.IsAskedFor
 		}
-		if isAsked || isClosed {
+		isOfLoginFile := c.JMX.PasswordFile != "" && strings.HasPrefix(text, c.JMX.PasswordFile+": ")
+		if isAsked || isClosed || isOfLoginFile {
 			findings = append(findings, f)
 		}
 	}

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -60,5 +61,30 @@ func TestJolokiaAccessXMLRestrictsJolokiaOnly(t *testing.T) {
 		if a := s.get("/api/v1/overview"); a.status != http.StatusOK {
 			t.Errorf("%s: the API answers %d", policy, a.status)
 		}
+	}
+}
+
+func TestAFilterHidesMBeansFromSearchAndListOnly(t *testing.T) {
+	t.Parallel()
+	const queues = "org.apache.activemq:type=Broker,brokerName=a,destinationType=Queue"
+	file := certs.File(t, "jolokia-access.xml", []byte(`<restrict><filter><mbean>java.*</mbean>
+		<mbean>org.apache.activemq:destinationName=hr.*</mbean></filter></restrict>`))
+	b := inproc.Start(t, `<broker brokerName="a" persistent="false"><transportConnectors>
+		<transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors></broker>`,
+		server.Options{HTTP: server.HTTPOptions{Address: "127.0.0.1:0"},
+			Defines: map[string]string{"activemq.conf": filepath.Dir(file)}})
+	s := &site{t: t, openWire: b.URL(), http: strings.TrimSuffix(b.HTTPURLs()[0], "/")}
+	c := s.connect("c")
+	c.send(client.Queue("hr.salaries"), 1)
+	c.send(client.Queue("orders"), 1)
+	for _, request := range []object{search("*:*"), {"type": "list"}} {
+		got := fmt.Sprintf("%s", s.jolokia(request).Value)
+		isHidden := !strings.Contains(got, "hr.salaries") && !strings.Contains(got, "type=Runtime")
+		if !isHidden || !strings.Contains(got, "destinationName=orders") {
+			t.Errorf("%v gives %.2000s", request, got)
+		}
+	}
+	if a := s.jolokia(read(queues+",destinationName=hr.salaries", "QueueSize")); a.Status != 200 {
+		t.Errorf("a read of a hidden MBean has the status %d", a.Status)
 	}
 }

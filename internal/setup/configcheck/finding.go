@@ -66,6 +66,7 @@ const (
 	TokenEndpoint       Rule = "token-endpoint"
 	WebServer           Rule = "web-server"
 	HTTPPeers           Rule = "http-peers"
+	JolokiaPolicy       Rule = "jolokia-policy"
 	JMXPort             Rule = "jmx-port"
 	KeyStoreInvalid     Rule = "key-store-invalid"
 	KeyStoreUnreadable  Rule = "key-store-unreadable"

@@ -25,6 +25,9 @@ func (v view) run(r *request) (value any, err error) {
 	switch {
 	case !v.Spend(0):
 		return nil, v.FirstError(nil)
+	case v.policy.isInvalid:
+		return nil, mbean.Forbidden("jolokia-access.xml is invalid, so all requests are refused;" +
+			" hopwire check names the mistake")
 	case r.proxied:
 		return nil, mbean.Forbidden("a request with a target is refused: the broker never connects" +
 			" to an address that a request names; send the request to that server")
@@ -41,7 +44,7 @@ func (v view) run(r *request) (value any, err error) {
 		value, err = v.exec(r)
 	case r.Type == "search":
 		names := []any{}
-		for _, b := range v.Find(r.name) {
+		for _, b := range v.findShown(r.name) {
 			names = append(names, b.Name.Format(r.options.canonical))
 		}
 		value = names
@@ -53,6 +56,16 @@ func (v view) run(r *request) (value any, err error) {
 		value = nil
 	}
 	return r.options.truncate(value, 0), v.FirstError(err)
+}
+
+// findShown returns the MBeans of a pattern that the policy's <filter> does not hide.
+func (v view) findShown(pattern mbean.ObjectName) (shown []mbean.Bean) {
+	for _, b := range v.Find(pattern) {
+		if !v.policy.hides(b.Name) {
+			shown = append(shown, b)
+		}
+	}
+	return shown
 }
 
 // versionOf names the product twice: Jolokia 1 has it in info, and Jolokia 2 in details.
@@ -165,7 +178,7 @@ func (v view) list(path []string, o *options) (any, error) {
 		return nil, err
 	}
 	tree, descriptions := object{}, map[*mbean.Class]object{}
-	for _, b := range v.Find(pattern) {
+	for _, b := range v.findShown(pattern) {
 		domain, _ := tree[b.Name.Domain()].(object)
 		if domain == nil {
 			domain = object{}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/charset"
 	"hopwire/internal/web/mbean"
 )
 
@@ -25,6 +26,8 @@ type Policy struct {
 	limitsCommands bool
 	commands       []string
 	allow, deny    []rule
+	hidden         []mbean.ObjectName // the patterns of <filter>
+	isInvalid      bool               // the file cannot be read, so nothing is allowed
 }
 
 // rule is an <mbean> element.
@@ -56,17 +59,24 @@ func ReadPolicy(path string) (Policy, error) {
 		}
 	}
 	if err != nil {
-		return Policy{limitsCommands: true}, err
+		return Policy{isInvalid: true}, err
 	}
 	return p, nil
 }
 
 func (p *Policy) parse(in io.Reader) error {
+	data, err := io.ReadAll(in)
+	if err != nil {
+		return err
+	}
 	var root policyElement
-	decoder := xml.NewDecoder(in)
-	// The names in the file are ASCII, so only its comments depend on the encoding.
+	decoder := xml.NewDecoder(strings.NewReader(charset.File(data, charset.OfXML(data))))
+	// The text is UTF-8 by now, whatever it declares.
 	decoder.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
-	if err := decoder.Decode(&root); err != nil {
+	switch err := decoder.Decode(&root); {
+	case errors.Is(err, io.EOF):
+		return errors.New("the file has no element such as <restrict>")
+	case err != nil:
 		return err
 	}
 	return p.add(&root)
@@ -83,6 +93,8 @@ func (p *Policy) add(e *policyElement) (err error) {
 		return p.clients.addCORS(e)
 	case "commands":
 		return p.addCommands(e)
+	case "filter":
+		return p.addFilter(e)
 	case "allow", "mbeans":
 		p.allow, err = appendRules(p.allow, e)
 	case "deny":
@@ -105,6 +117,37 @@ func (p *Policy) addCommands(section *policyElement) error {
 		p.commands = append(p.commands, name)
 	}
 	return nil
+}
+
+// addFilter reads the patterns of <filter>. As in Jolokia, a pattern is a domain alone, or a domain
+// with some of an MBean's keys.
+func (p *Policy) addFilter(section *policyElement) error {
+	for _, e := range section.Children {
+		pattern := strings.TrimSpace(e.Text)
+		_, keys, hasKeys := strings.Cut(pattern, ":")
+		switch {
+		case e.XMLName.Local != "mbean":
+			return fmt.Errorf("<filter> may only contain <mbean> elements, but has <%s>", e.XMLName.Local)
+		case pattern == "":
+			continue
+		case !hasKeys:
+			pattern += ":*"
+		case !slices.Contains(strings.Split(keys, ","), "*"):
+			pattern += ",*"
+		}
+		name, err := mbean.ParseName(pattern)
+		if err != nil {
+			return fmt.Errorf("<filter>: %w", err)
+		}
+		p.hidden = append(p.hidden, name)
+	}
+	return nil
+}
+
+// hides reports whether search and list leave an MBean out. Other commands can still use it.
+func (p *Policy) hides(name mbean.ObjectName) bool {
+	return slices.ContainsFunc(p.hidden,
+		func(pattern mbean.ObjectName) bool { return pattern.Matches(name) })
 }
 
 func appendRules(rules []rule, section *policyElement) ([]rule, error) {
