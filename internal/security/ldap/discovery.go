@@ -1,10 +1,8 @@
 package ldap
 
 import (
-	"cmp"
 	"context"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -39,12 +37,8 @@ func (d *Directory) locate(ctx context.Context, s server) []server {
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
+	// The resolver sorts the records by priority, and shuffles those of one priority by their weights.
 	_, records, _ := d.lookupSRV(ctx, "ldap", "tcp", s.domain) // with an error, s.host remains
-	// The resolver shuffles records of one priority, but Directory.preferred needs a stable order.
-	slices.SortFunc(records, func(a, b *net.SRV) int {
-		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(b.Weight, a.Weight),
-			cmp.Compare(a.Target, b.Target), cmp.Compare(a.Port, b.Port))
-	})
 	var found []server
 	for _, r := range records {
 		located := s

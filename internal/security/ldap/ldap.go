@@ -16,7 +16,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	goldap "github.com/go-ldap/ldap/v3"
@@ -43,7 +42,7 @@ type Directory struct {
 	tlsConfig   TLSConfig
 	connections chan struct{} // holds one value for each open connection
 	lookupSRV   srvLookup
-	preferred   atomic.Int32 // the index of the server that answered last, among all located ones
+	failures    failures
 }
 
 // TLSConfig returns the configuration for one ldaps connection to a host.
@@ -88,7 +87,7 @@ func (d *Directory) Login(ctx context.Context, user, password string) ([]string,
 		if err == nil || isVerdict(err) {
 			return groups, err
 		}
-		d.passOver(c)
+		d.failures.add(c.server, time.Now())
 		if outage == nil {
 			left = c.serverCount
 		}
@@ -122,11 +121,6 @@ func isUnavailable(err error) bool {
 		(e.ResultCode == goldap.LDAPResultBusy || e.ResultCode == goldap.LDAPResultUnavailable)
 }
 
-// passOver makes the next connection begin with the server after that of a connection.
-func (d *Directory) passOver(c *connection) {
-	d.preferred.CompareAndSwap(int32(c.serverIndex), int32((c.serverIndex+1)%c.serverCount))
-}
-
 // isVerdict reports whether an error of connection.login is an answer that the directory would give
 // again. The library reports a broken connection with ErrorNetwork, or without a code.
 func isVerdict(err error) bool {
@@ -149,35 +143,31 @@ type connection struct {
 	*settings
 	server server
 	socket net.Conn
-	// server is the one with this index among serverCount.
-	serverIndex, serverCount int
+	// serverCount is the number of servers among which server was chosen.
+	serverCount int
 }
 
-// connect tries each server once. It begins with the one that answered last, so that a dead server
-// does not delay every login.
+// connect tries each server once. Those that have failed lately come last.
 func (d *Directory) connect(ctx context.Context) (*connection, error) {
-	var failures []string
+	var reasons []string
 	var servers []server
 	for _, s := range d.servers {
 		servers = append(servers, d.locate(ctx, s)...)
 	}
-	first := int(d.preferred.Load())
-	for n := range servers {
-		i := (first + n) % len(servers)
-		c, err := d.connectTo(ctx, servers[i])
+	for _, s := range d.failures.order(servers, time.Now()) {
+		c, err := d.connectTo(ctx, s)
 		if err == nil {
-			d.preferred.Store(int32(i))
-			c.serverIndex = i
+			d.failures.remove(s)
 			c.serverCount = len(servers)
 			return c, nil
 		}
-		failures = append(failures, fmt.Sprintf("directory %s: %v", servers[i].address(), err))
+		reasons = append(reasons, fmt.Sprintf("directory %s: %v", s.address(), err))
 		if ctx.Err() != nil {
 			break
 		}
-		d.preferred.Store(int32((i + 1) % len(servers)))
+		d.failures.add(s, time.Now())
 	}
-	return nil, errors.New(strings.Join(failures, ", "))
+	return nil, errors.New(strings.Join(reasons, ", "))
 }
 
 func (d *Directory) connectTo(ctx context.Context, s server) (*connection, error) {

@@ -180,7 +180,7 @@ func (r *Permissions) load(ctx context.Context,
 		err = fmt.Errorf("the searches did not end within %v", timeout)
 	}
 	if err != nil {
-		r.directory.passOver(c)
+		r.directory.failures.add(c.server, time.Now())
 		return nil, nil, fmt.Errorf("directory %s: %w", c.server.address(), err)
 	}
 	return m, l.notes, nil

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/slapd"
@@ -75,4 +76,53 @@ func TestALoginGoesOnWithTheNextServerIfOneIsUnavailable(t *testing.T) {
 	if n := searches.Load(); n != 1 {
 		t.Errorf("the unavailable server was asked %d times", n)
 	}
+}
+
+// The resolver makes the random choice by weight, so its order must decide.
+func TestLoginsAreSpreadInTheResolversOrder(t *testing.T) {
+	t.Parallel()
+	record := func(weight uint16) *net.SRV {
+		listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
+		t.Cleanup(func() { listener.Close() })
+		port := uint16(listener.Addr().(*net.TCPAddr).Port)
+		return &net.SRV{Target: "127.0.0.1.", Port: port, Weight: weight}
+	}
+	heavy, light := record(90), record(10)
+	d := directoryAt(t, "ldap:///dc=test")
+	for _, records := range [][]*net.SRV{{heavy, light}, {light, heavy}, {heavy, light}} {
+		want := strconv.Itoa(int(records[0].Port))
+		d.lookupSRV = func(context.Context, string, string, string) (string, []*net.SRV, error) {
+			return "", records, nil
+		}
+		c := must.Get(d.connect(t.Context()))(t)
+		c.Close()
+		if c.server.port != want {
+			t.Errorf("the connection is to port %s, want %s", c.server.port, want)
+		}
+	}
+}
+
+func TestLoginsReturnToAPreferredServerThatHasRecovered(t *testing.T) {
+	t.Parallel()
+	servers := []server{{host: "a"}, {host: "b"}, {host: "c"}}
+	var f failures
+	start := time.Now()
+	expect := func(after time.Duration, want, why string) {
+		t.Helper()
+		got := ""
+		for _, s := range f.order(servers, start.Add(after)) {
+			got += s.host
+		}
+		if got != want {
+			t.Errorf("%s: the order is %s, want %s", why, got, want)
+		}
+	}
+	f.add(servers[0], start)
+	f.add(servers[1], start.Add(time.Second))
+	expect(failurePeriod/2, "cab", "both have just failed")
+	expect(2*failurePeriod, "acb", "a login retries only one server")
+	expect(2*failurePeriod, "bca", "the next login retries the other")
+	expect(2*failurePeriod, "cab", "further logins wait for neither")
+	f.remove(servers[0])
+	expect(9*failurePeriod, "acb", "the first has answered")
 }
