@@ -77,9 +77,9 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging.Log) (err error) {
 	count := max(len(c.Files), 1) // the default broker has no file
 	manager := &serviceManager{log: log.Logger, up: make([]bool, count)}
-	extending := rungroup.New(ctx)
-	extending.Go("start timeout", func(ctx context.Context) error {
-		manager.extendStart(ctx, extendPeriod)
+	extending := rungroup.New(context.WithoutCancel(ctx)) // a signal only begins the stop
+	extending.Go("service timeouts", func(ctx context.Context) error {
+		manager.extendTimeouts(ctx)
 		return nil
 	})
 	defer extending.Stop()

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -129,13 +128,18 @@ func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 	hear("STOPPING=1")
 	two.started(0, "ready")
 	hear("READY=1\nSTATUS=ready")
-	two.extendStart(t.Context(), time.Millisecond) // returns without a word
-	starting, stop := context.WithCancel(t.Context())
 	slow := &serviceManager{log: slog.Default(), up: make([]bool, 1)}
-	running.Go(func() { slow.extendStart(starting, 50*time.Millisecond) })
-	hear("EXTEND_TIMEOUT_USEC=200000")
-	stop()
-	running.Wait()
+	slow.extendFor(progressBytes)
+	hear("EXTEND_TIMEOUT_USEC=600000000")
+	slow.extendFor(progressBytes - 1) // a start that is stuck gets no more time
+	slow.started(0, "ready")
+	hear("READY=1")
+	slow.extendFor(progressBytes) // a broker that runs has no timeout
+	slow.stopping()
+	hear("STOPPING=1")
+	slow.extendFor(progressBytes)
+	hear("EXTEND_TIMEOUT_USEC=60000000")
+	slow.extendFor(progressBytes - 1) // nor does a stop that is stuck
 	out, code := play(t, "start", file, taken)
 	if code != exitUnavailable {
 		t.Errorf("start exits with %d and prints\n%s", code, out)

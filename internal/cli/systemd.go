@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -19,8 +20,9 @@ import (
 type serviceManager struct {
 	log *slog.Logger
 
-	mu sync.Mutex
-	up []bool // by position of the brokers
+	mu         sync.Mutex
+	up         []bool // by position of the brokers
+	isStopping bool
 }
 
 // started records a broker's start, and reports readiness once all have started. A waiting slave
@@ -36,26 +38,58 @@ func (m *serviceManager) started(position int, what string) {
 	m.notify(daemon.SdNotifyReady + "\nSTATUS=" + line)
 }
 
-// extendPeriod is how often a start asks for more time. It asks for four periods.
-const extendPeriod = 30 * time.Second
+const (
+	// progressPeriod is how often a start or a stop is examined. It is well below the unit's timeouts.
+	progressPeriod = 15 * time.Second
+	// progressBytes is what a process that advances reads and writes in that period, at least. The
+	// log lines, retries and health probes of a process that is stuck stay far below it.
+	progressBytes = 256 << 10
 
-// extendStart keeps systemd from ending the process until all brokers have started, or ctx has
-// ended. An import from KahaDB may take longer than any TimeoutStartSec, and would begin again.
-func (m *serviceManager) extendStart(ctx context.Context, period time.Duration) {
-	for rungroup.Sleep(ctx, period) == nil {
-		m.mu.Lock()
-		isStarting := slices.Contains(m.up, false)
-		if isStarting {
-			m.notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (4 * period).Microseconds()))
-		}
-		m.mu.Unlock()
-		if !isStarting {
-			return
-		}
+	// The time that a start or a stop gets after its last progress. They are the unit's timeouts.
+	startExtension = 10 * time.Minute
+	stopExtension  = time.Minute
+)
+
+// extendTimeouts keeps systemd from ending a start or a stop that advances, until ctx has ended.
+// An import from KahaDB may take longer than any TimeoutStartSec, and would begin again. A process
+// that is stuck gets no more time, so that systemd can replace it.
+func (m *serviceManager) extendTimeouts(ctx context.Context) {
+	before := transferredBytes()
+	for rungroup.Sleep(ctx, progressPeriod) == nil {
+		now := transferredBytes()
+		m.extendFor(now - before)
+		before = now
 	}
 }
 
-func (m *serviceManager) stopping() { m.notify(daemon.SdNotifyStopping) }
+// extendFor asks for more time if the bytes of the last period show that a start or stop advances.
+func (m *serviceManager) extendFor(bytes int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case bytes < progressBytes:
+	case m.isStopping:
+		m.notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", stopExtension.Microseconds()))
+	case slices.Contains(m.up, false):
+		m.notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", startExtension.Microseconds()))
+	}
+}
+
+// transferredBytes returns how much this process has read and written, in files and on sockets. It
+// returns 0 on a system without that count, where the unit's timeouts then apply unchanged.
+func transferredBytes() int64 {
+	var read, written int64
+	text, _ := os.ReadFile("/proc/self/io")
+	_, _ = fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", &read, &written) // else they stay 0
+	return read + written
+}
+
+func (m *serviceManager) stopping() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.isStopping = true
+	m.notify(daemon.SdNotifyStopping)
+}
 
 func (m *serviceManager) notify(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
