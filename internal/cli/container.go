@@ -27,6 +27,7 @@ type containerCommand struct {
 	HandOver      time.Duration `placeholder:"TIME" help:"@containerHandOver"`
 	PeerConnector []string      `placeholder:"NAME" help:"@peerConnector"`
 	RoleLabel     string        `placeholder:"NAME" help:"@containerRoleLabel"`
+	GuardUpdate   int           `placeholder:"PODS" help:"@containerGuardUpdate"`
 }
 
 // unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command. `hopwire start` is
@@ -44,6 +45,9 @@ func unwrapContainer(args []string) []string {
 
 // Run starts a broker as ActiveMQ's image would.
 func (c *containerCommand) Run(ctx context.Context, s *command.Streams) error {
+	if c.GuardUpdate > 0 {
+		return c.guardUpdate(ctx, s)
+	}
 	if err := c.configure(s); err != nil {
 		return err
 	}
@@ -78,6 +82,19 @@ func (c *containerCommand) Run(ctx context.Context, s *command.Streams) error {
 		terminal.Fprintln(s.Err, "hopwire:", err)
 	}
 	return c.handOverIfScaledIn(context.WithoutCancel(ctx), s, pod)
+}
+
+// guardUpdate fails unless the StatefulSet of the pod POD_NAME can be updated now.
+func (c *containerCommand) guardUpdate(ctx context.Context, s *command.Streams) error {
+	pod, err := kubernetes.Find(os.Getenv, kubernetes.AccountDir)
+	if err != nil {
+		return command.UsageError("--guard-update needs Kubernetes: " + err.Error())
+	}
+	if err := pod.GuardUpdate(ctx, c.GuardUpdate); err != nil {
+		return err
+	}
+	terminal.Fprintf(s.Out, "%s can be updated\n", pod.Set)
+	return nil
 }
 
 // configure turns the container's variables and mounts into the flags of hopwire start.

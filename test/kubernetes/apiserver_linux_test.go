@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"hopwire/internal/cli/kubernetes"
 	"hopwire/test/kit/certs"
 	"hopwire/test/kit/must"
@@ -226,6 +228,29 @@ func checkRoles(t *testing.T, s *apiServer) {
 	}
 }
 
+// createSyncGuard creates the chart's hooks as Argo CD does, and returns their view of the API.
+func (s *apiServer) createSyncGuard(release, set string) *kubernetes.Pod {
+	text, err := helm(s.t, "template", release, chart, closed, "--set", set,
+		"--show-only=templates/syncguard.yaml")
+	must.OK(s.t, err)
+	for document := range strings.SplitSeq(strings.TrimPrefix(string(text), "---\n"), "\n---\n") {
+		var o struct {
+			Version string `yaml:"apiVersion"`
+			Kind    string
+		}
+		must.OK(s.t, yaml.Unmarshal([]byte(document), &o))
+		path := namespaced
+		if o.Version != "v1" {
+			path = "/apis/" + o.Version + "/namespaces/" + namespace
+		}
+		path += "/" + strings.ToLower(o.Kind) + "s?fieldValidation=Strict"
+		if answer, ok := s.send(http.MethodPost, "application/yaml", path, document); !ok {
+			s.t.Fatalf("%s: %s", o.Kind, answer)
+		}
+	}
+	return s.pod(release+"-hopwire-guard", release+"-hopwire-0")
+}
+
 func checkMajorityGuard(t *testing.T, s *apiServer) {
 	const (
 		group   = "group-hopwire"
@@ -251,7 +276,13 @@ func checkMajorityGuard(t *testing.T, s *apiServer) {
 	if err == nil || !strings.Contains(string(out), group+"-0 is not ready") {
 		t.Errorf("an upgrade while a pod is down: %v\n%s", err, out)
 	}
+	guard := s.createSyncGuard("group", values)
+	wait.For(t, wait.Timeout, "the refusal of a sync", func() (string, bool) {
+		text := fmt.Sprint(guard.GuardUpdate(t.Context(), 3))
+		return text, strings.Contains(text, group+"-0 is not ready")
+	})
 	s.patch(setPath, `{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 99}}}}`)
+	must.OK(t, guard.GuardUpdate(t.Context(), 3))
 	s.upgrade("group", values+",podAnnotations.a=b")
 	if out, err := helm(t, "rollback", "group", s.kubeconfig); err != nil {
 		t.Errorf("%v\n%s", err, out)

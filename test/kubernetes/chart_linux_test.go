@@ -27,9 +27,12 @@ const (
 // object has the fields that the tests use, of all kinds of Kubernetes objects.
 type object struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Rules    []struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data  map[string]string
+	Rules []struct {
 		Resources, Verbs []string
 		ResourceNames    []string `yaml:"resourceNames"`
 	}
@@ -295,5 +298,34 @@ func TestScalingRestartsNoPod(t *testing.T) {
 	}
 	if got, want := two.Spec.Containers[0].Image, "hopwire:"+hopwire.Version; got != want {
 		t.Errorf("the image is %s, want %s; update Chart.yaml", got, want)
+	}
+}
+
+func TestArgoCDRunsTheMajorityGuardBeforeASync(t *testing.T) {
+	t.Parallel()
+	jobOf := func(set string) (job *object) {
+		for _, o := range render(t, set) {
+			if o.Kind == "Job" {
+				job = o
+			}
+		}
+		return job
+	}
+	job := jobOf("mode=replicated,replicas=5")
+	if job == nil || job.Metadata.Annotations["argocd.argoproj.io/hook"] != "PreSync" {
+		t.Fatalf("the job is %+v", job)
+	}
+	pod := job.Spec.Template
+	if args := pod.Spec.Containers[0].Args; len(args) != 1 || args[0] != "--guard-update=5" {
+		t.Errorf("the job's arguments are %q", args)
+	}
+	if pod.Metadata.Labels["app.kubernetes.io/name"] == "hopwire" {
+		t.Error("the job's pod counts as a broker")
+	}
+	for _, set := range []string{"mode=mesh", "mode=replicated,syncGuard=false",
+		"mode=replicated,image.tag=0.10.0"} {
+		if jobOf(set) != nil {
+			t.Errorf("%s has the job", set)
+		}
 	}
 }

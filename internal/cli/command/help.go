@@ -124,6 +124,8 @@ var flagHelp = map[string]string{
 		" for at most this time. Each broker must have the name of its pod.",
 	"containerRoleLabel": "In a StatefulSet: keep this label of the pod at master or standby, for a" +
 		" Service to select.",
+	"containerGuardUpdate": "Start no broker. Fail if an update of a replicated group's StatefulSet" +
+		" to this number of pods could cost its majority. The chart runs this for Argo CD.",
 
 	"handOverTo": "The peers that may take the queues; the first that has a link gets all. Default:" +
 		" any.",

@@ -1,5 +1,6 @@
-// Package kubernetes makes the two Kubernetes API requests that a broker in a StatefulSet needs: it
-// reads the number of replicas, and labels its own pod. It uses the pod's service account.
+// Package kubernetes makes the Kubernetes API requests that a broker in a StatefulSet needs: it
+// reads the number of replicas, and labels its own pod. Before an update, it also reads which pods
+// are ready. It uses the pod's service account.
 package kubernetes
 
 import (

@@ -86,3 +86,45 @@ func TestALabelThatFailedIsSetAgain(t *testing.T) {
 		t.Errorf("the reports are %q", got)
 	}
 }
+
+func TestAnUpdateIsRefusedOnlyIfItCouldCostTheMajority(t *testing.T) {
+	const three = `{"spec": {"replicas": 3}}`
+	const paused = `{"spec": {"replicas": 3, "updateStrategy": {"rollingUpdate": {"partition": 99}}}}`
+	// A pod is ready (y), not ready (n) or missing (-), or the API refuses to say (?).
+	for _, x := range []struct {
+		name, set, pods string
+		replicas        int
+		want            string
+	}{
+		{"the installation", "", "---", 3, ""},
+		{"all are ready", three, "yyy", 3, ""},
+		{"pods are added", three, "yyy--", 5, ""},
+		{"one is down", three, "nyy", 3, "mq-0 is not ready"},
+		{"one is missing", three, "y-y", 3, "mq-1 is not ready"},
+		{"the update is paused", paused, "nyy", 3, ""},
+		{"there is no majority", three, "nny", 3, ""},
+		{"a pod that goes is down", `{"spec": {"replicas": 5}}`, "yyyyn", 3, ""},
+		{"the role is missing", three, "???", 3, "403"},
+	} {
+		err := podWith(t, func(w http.ResponseWriter, r *http.Request) {
+			answer := x.set
+			if _, ordinal, isPod := strings.Cut(r.URL.Path, "/pods/mq-"); isPod {
+				state := x.pods[ordinal[0]-'0']
+				answer = map[byte]string{
+					'y': `{"status": {"conditions": [{"type": "Ready", "status": "True"}]}}`,
+					'n': `{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}`}[state]
+				if state == '?' {
+					w.WriteHeader(http.StatusForbidden)
+					return
+				}
+			}
+			if answer == "" {
+				w.WriteHeader(http.StatusNotFound)
+			}
+			_, _ = io.WriteString(w, answer)
+		}).GuardUpdate(t.Context(), x.replicas)
+		if (err == nil) != (x.want == "") || (err != nil && !strings.Contains(err.Error(), x.want)) {
+			t.Errorf("%s: %v, want %q", x.name, err, x.want)
+		}
+	}
+}

@@ -67,6 +67,10 @@ electionTimeout: null
 # Service then selects all pods, and they need no permissions in Kubernetes.
 relayClients: false
 
+# In the mode replicated, a job runs before each sync of Argo CD. Like helm upgrade, it refuses an
+# update that would stop a second pod while one is down. The job must reach the Kubernetes API.
+syncGuard: true
+
 service:
   type: ClusterIP
   # Adds port 8161, with the console and the API, as one address for a scaler such as KEDA. Whoever

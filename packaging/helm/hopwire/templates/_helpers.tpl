@@ -91,6 +91,19 @@ pod. A group without a majority has nothing to lose, and a paused update stops n
 {{- end -}}
 {{- end -}}
 
+{{/* The metadata of an object of syncguard.yaml. The arguments are the context, a name and a wave. */}}
+{{- define "hopwire.guardMetadata" -}}
+name: {{ index . 1 }}
+namespace: {{ (index . 0).Release.Namespace | quote }}
+labels: {{- include "hopwire.labels" (index . 0) | nindent 2 }}
+annotations:
+  argocd.argoproj.io/hook: PreSync
+  argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
+  argocd.argoproj.io/sync-wave: {{ index . 2 | quote }}
+  helm.sh/hook: test
+  helm.sh/hook-weight: {{ index . 2 | quote }}
+{{- end -}}
+
 {{- define "hopwire.validate" -}}
 {{- if and .Release.IsUpgrade (eq .Values.mode "replicated") -}}
 {{- include "hopwire.guardMajority" . -}}
