@@ -147,7 +147,7 @@ mdbook() {
   local to=$cache/mdbook version=0.5.2
   current "$to" $version && return
   if ! command -v micromamba >/dev/null; then
-    say "mdBook is left out, because micromamba is not installed; make dist needs it"
+    say "mdBook is left out, because micromamba is not installed; make site needs it"
     return
   fi
   say "mdBook to $to"

@@ -1,8 +1,9 @@
 #!/bin/bash
 # dist.sh OUT [OS/ARCH...] builds an archive and an SBOM for each target; a Debian package, an RPM and
 # a container image for each Linux target; the Helm chart; the manual as a static site; and SHA256SUMS
-# for everything in OUT. It needs Go, mdBook, GNU tar and sha256sum. The program is compiled by the
-# toolchain that go.mod names, or by $HOPWIRE_TOOLCHAIN (such as "local").
+# for everything in OUT. It needs Go, GNU tar and sha256sum. Only the site needs mdBook, and is left
+# out without it, unless the commit has a release's tag. The program is compiled by the toolchain that
+# go.mod names, or by $HOPWIRE_TOOLCHAIN (such as "local").
 set -euo pipefail
 umask 022
 export LC_ALL=C # the order of file names must not depend on the user's language
@@ -23,7 +24,8 @@ for target; do
 done
 
 version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' internal/server/setup.go)
-for tag in $(git tag --points-at HEAD --list 'v[0-9]*' '[0-9]*' 2>/dev/null); do
+tags=$(git tag --points-at HEAD --list 'v[0-9]*' '[0-9]*' 2>/dev/null || true)
+for tag in $tags; do
   if [ "$tag" != "v$version" ]; then
     echo "dist: this commit has the tag $tag, but its version is $version;" \
       "tag it v$version, or change Version in internal/server/setup.go" >&2
@@ -60,8 +62,13 @@ archive() {
 }
 
 # The site is first, so that a broken link stops the build before the long compilations.
-scripts/site.sh "$work/site/hopwire-manual-$version"
-archive "$work/site" "$out/hopwire-manual-$version.tar.gz"
+if scripts/site.sh "$work/site/hopwire-manual-$version"; then
+  archive "$work/site" "$out/hopwire-manual-$version.tar.gz"
+else
+  code=$? # 3 means that mdBook is missing
+  [ $code = 3 ] && [ -z "$tags" ] || exit $code
+  echo "dist: the manual's site is left out; the archives and packages contain the manual as Markdown"
+fi
 
 # The files that are the same for all targets. The program itself generates some of them.
 host=$work/host-hopwire

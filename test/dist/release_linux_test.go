@@ -107,3 +107,33 @@ func TestABuildFromATagRefusesAnotherVersionAndChangedFiles(t *testing.T) {
 		}
 	}
 }
+
+// The script's first step after the site is to ask Go for the host's system. A stand-in for Go ends
+// it there, because the compilations that follow take minutes.
+func TestOnlyAReleaseNeedsMdBook(t *testing.T) {
+	dir, tools := t.TempDir(), t.TempDir()
+	for _, file := range []string{"scripts/dist.sh", "scripts/site.sh", "internal/server/setup.go",
+		"go.mod"} {
+		run(t, "install", "-D", "../../"+file, filepath.Join(dir, file))
+	}
+	for _, name := range strings.Fields("git sed mkdir dirname mktemp rm") {
+		must.OK(t, os.Symlink(must.Get(exec.LookPath(name))(t), filepath.Join(tools, name)))
+	}
+	must.OK(t, os.WriteFile(filepath.Join(tools, "go"), []byte("#!/bin/sh\nexit 42\n"), 0o700))
+	run(t, "git", "-C", dir, "init")
+	run(t, "git", "-C", dir, "add", ".")
+	run(t, "git", "-C", dir, "-c", "user.name=test", "-c", "user.email=test@localhost", "commit",
+		"--no-gpg-sign", "--message", "test")
+	expect := func(code int, want string) {
+		t.Helper()
+		build := exec.Command(filepath.Join(dir, "scripts/dist.sh"), t.TempDir())
+		build.Env = []string{"PATH=" + tools, "HOME=" + t.TempDir()}
+		out, _ := build.CombinedOutput() // the exit code is checked
+		if build.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+			t.Errorf("%v: %s", build.ProcessState, out)
+		}
+	}
+	expect(42, "the manual's site is left out")
+	run(t, "git", "-C", dir, "tag", "--no-sign", "v"+hopwire.Version)
+	expect(3, "mdBook is missing")
+}
