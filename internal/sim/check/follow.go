@@ -46,40 +46,56 @@ func (g gathering) mustFollow(m *message.Message, at *sim.Node, links directions
 	}
 	// Without a policy, a message does not return against the static list that has drawn it away.
 	mayGoBack := g.Replays && !g.astray[g.w.Ledger().Send(m.ID)]
-	var extend func(path directions) bool
-	extend = func(path directions) bool {
-		last := at
-		if len(path) > 0 {
-			last = path[len(path)-1].to
+	mayEnter := func(n *sim.Node) bool {
+		if message.Visited(m.BrokerPath, n.ID()) {
+			return mayGoBack
 		}
-		if last == g.At {
-			// A broker knows only its best route to another broker, and that route may lead back.
-			isRoute := len(path) > 1 && path[0].Routes()
-			return path.passesDemand() && (mayGoBack || !isRoute)
-		}
-		return slices.ContainsFunc(links, func(x direction) bool {
-			isLoop := x.to == at || slices.ContainsFunc(path, func(y direction) bool { return y.to == x.to })
-			mayEnter := links.mustReach(origin, x.to)
-			if message.Visited(m.BrokerPath, x.to.ID()) {
-				mayEnter = mayGoBack
-			}
-			return x.from == last && x.joinsHopwire() && !isLoop && mayEnter &&
-				extend(append(slices.Clip(path), x))
-		})
+		return links.mustReach(origin, n)
 	}
-	return at != g.At && extend(nil)
+	return at != g.At && links.drawsFrom(at, g.At, mayEnter, mayGoBack)
 }
 
-// passesDemand reports whether the advisories of a consumer at the end of a path reach its start.
-func (path directions) passesDemand() bool {
-	isRoute := true
-	for i, x := range slices.Backward(path) {
-		isRoute = isRoute && x.Routes()
-		if !isRoute && !isWithin(len(path)-i, x.ConsumerTTL) {
-			return false
+// demandAt is a broker that a consumer's advisories have reached. isRoute says whether all links on
+// their way route, so that no consumerTTL has limited them.
+type demandAt struct {
+	node    *sim.Node
+	isRoute bool
+}
+
+// drawsFrom reports whether a consumer's advisories reach the broker at, on a path of Hopwire
+// brokers that a message from there may enter.
+//
+// It follows the advisories hop by hop. A longer way to the same demandAt passes no TTL that the
+// shortest does not, so each demandAt is examined once. A dense mesh has too many paths to try all.
+func (all directions) drawsFrom(at, consumer *sim.Node, mayEnter func(*sim.Node) bool,
+	mayGoBack bool) bool {
+	reached := []demandAt{{consumer, true}}
+	seen := map[demandAt]bool{reached[0]: true}
+	for hops := 1; len(reached) > 0; hops++ {
+		var next []demandAt
+		for _, d := range reached {
+			if !mayEnter(d.node) {
+				continue
+			}
+			for _, x := range all {
+				further := demandAt{x.from, d.isRoute && x.Routes()}
+				passes := x.to == d.node && x.joinsHopwire() &&
+					(further.isRoute || isWithin(hops, x.ConsumerTTL))
+				// A broker knows only its best route to another broker, and that route may lead back.
+				mayLeadBack := hops > 1 && x.Routes()
+				switch {
+				case !passes || x.from == consumer || seen[further]:
+				case x.from != at:
+					seen[further] = true
+					next = append(next, further)
+				case mayGoBack || !mayLeadBack:
+					return true
+				}
+			}
 		}
+		reached = next
 	}
-	return true
+	return false
 }
 
 // Restless is the kind of violation of brokers that exchange commands although they have no work.
