@@ -107,7 +107,7 @@ func restartRun(seed uint64) *outboxRun {
 	r := &outboxRun{random: rand.New(rand.NewPCG(seed, 3)), isExact: true}
 	r.brokers = []string{"a", "b", "c", "d"}[:3+r.random.IntN(2)]
 	r.addBrokers(seed, "600000")
-	r.add("sub a Q as C stays rejectsMarked")
+	r.add("sub a Q as C stays rejectsFlagged")
 	r.add("run 5s")
 	r.add("outbox %s Q as O n=%d every=%s batch=%s", strings.Join(r.brokers[1:], ","), outboxRows,
 		r.pick("200ms", "400ms"), r.pick("1", "5", "20"))
