@@ -67,16 +67,16 @@ func record(t *testing.T, kind broker.Kind, option string) transcript {
 // listed is one difference of the page. A row with several senders, messages, consumers or parts
 // stands for each of their combinations.
 type listed struct {
-	text     string
-	pattern  *regexp.Regexp // for a line of differences
-	optional bool           // activeMQMapping removes it
+	text    string
+	pattern *regexp.Regexp // for a line of differences
+	section string         // the heading above it
 }
 
 func readDifferences(t *testing.T) (all []listed) {
-	optional := false
+	section := ""
 	for line := range strings.Lines(string(must.Get(os.ReadFile("../../" + differencesPage))(t))) {
 		if strings.HasPrefix(line, "## ") {
-			optional = strings.Contains(line, "activeMQMapping")
+			section = line
 		}
 		if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| sender |") {
 			continue
@@ -89,7 +89,7 @@ func readDifferences(t *testing.T) (all []listed) {
 			// A star stays within its cell, and does not stand for an absent part.
 			pattern := strings.ReplaceAll(regexp.QuoteMeta(text), `\| \* `, `\| [^-|][^|]* `)
 			pattern = strings.ReplaceAll(pattern, `\*`, `[^|]*`)
-			all = append(all, listed{text, regexp.MustCompile("^" + pattern + "$"), optional})
+			all = append(all, listed{text, regexp.MustCompile("^" + pattern + "$"), section})
 		}
 	}
 	return all
@@ -139,12 +139,17 @@ func TestEachPairOfProtocolsMapsLikeActiveMQUnlessTheManualSaysOtherwise(t *test
 	need.Slow(t)
 	manual := readDifferences(t)
 	theirs := record(t, broker.ActiveMQ6, "")
-	t.Run("by default", func(t *testing.T) {
-		checkDifferences(t, differences(record(t, broker.Hopwire, ""), theirs), manual)
-	})
-	t.Run("with activeMQMapping", func(t *testing.T) {
-		ours := record(t, broker.Hopwire, "&transport.activeMQMapping=true")
-		remaining := slices.DeleteFunc(slices.Clone(manual), func(l listed) bool { return l.optional })
-		checkDifferences(t, differences(ours, theirs), remaining)
-	})
+	// Each setting lacks the differences under the headings that contain a text.
+	for name, c := range map[string]struct{ option, absent string }{
+		"by default":                 {"", "activeMQMapping=false"},
+		"with activeMQMapping=true":  {"&transport.activeMQMapping=true", "activeMQMapping"},
+		"with activeMQMapping=false": {"&transport.activeMQMapping=false", "no such heading"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			remaining := slices.DeleteFunc(slices.Clone(manual), func(l listed) bool {
+				return strings.Contains(l.section, c.absent)
+			})
+			checkDifferences(t, differences(record(t, broker.Hopwire, c.option), theirs), remaining)
+		})
+	}
 }

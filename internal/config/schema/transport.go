@@ -232,8 +232,8 @@ var protocolOptions = map[string][]Attribute{
 var commonProtocolOptions = []Attribute{connectAttemptTimeout,
 	attr("maxFrameSize", Size, "104857600", Supported,
 		"STOMP, MQTT and AMQP: overrides wireFormat.maxFrameSize").from(1).lenient(),
-	attr("activeMQMapping", Bool, "false", Supported, "STOMP and AMQP: consumers get ActiveMQ's "+
-		"[annotations and message ids](protocol-differences.md)").own()}
+	attr("activeMQMapping", Bool, "", Supported, "STOMP and AMQP: true or false changes how far "+
+		"[the mapping](protocol-differences.md) follows ActiveMQ's").own()}
 
 // amqpWireFormatOptions returns the options with the prefix "transport.wireFormat.".
 func amqpWireFormatOptions() (out []Attribute) {

@@ -77,6 +77,7 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 		s.idleTimeout = time.Duration(ms) * time.Millisecond
 	}
 	s.outbound.LikeActiveMQ = converter.MapsLikeActiveMQ(o)
+	s.outbound.OmitsType = converter.ShowsLikeActiveMQ(o)
 	s.allowNonSASL = strings.EqualFold(option("allowNonSaslConnections"), "true")
 	s.rejectFailed = strings.EqualFold(option("rejectFailedDeliveries"), "true")
 	switch strings.ToLower(option("transformer")) { // as in ActiveMQ, any other name means native

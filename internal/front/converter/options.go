@@ -37,7 +37,14 @@ func Size(o transport.Options, name string, byDefault int) (int, error) {
 	return int(min(n, largestFrame)), nil
 }
 
-// MapsLikeActiveMQ reports whether a connector has the option activeMQMapping.
+// MapsLikeActiveMQ reports whether a connector has activeMQMapping=true. It then also follows
+// ActiveMQ where that changes a value, or delays or expires a message.
 func MapsLikeActiveMQ(o transport.Options) bool {
 	return strings.EqualFold(o.Protocol["activeMQMapping"], "true")
+}
+
+// ShowsLikeActiveMQ reports whether consumers see a message's class and id in ActiveMQ's form. They
+// do unless the connector has activeMQMapping=false.
+func ShowsLikeActiveMQ(o transport.Options) bool {
+	return !strings.EqualFold(o.Protocol["activeMQMapping"], "false")
 }

@@ -63,7 +63,7 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 	if s.limits, err = limitsOf(o); err != nil {
 		return s, err
 	}
-	s.likeActiveMQ = converter.MapsLikeActiveMQ(o)
+	s.likeActiveMQ = converter.ShowsLikeActiveMQ(o)
 	if s.heartBeat, err = parseHeartBeat(cmp.Or(o.Protocol["defaultHeartBeat"], "0,0")); err != nil {
 		return s, refuse("option transport.defaultHeartBeat: %w", err)
 	}

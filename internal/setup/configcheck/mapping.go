@@ -15,9 +15,9 @@ func (r *Report) noteMapping() {
 		return
 	}
 	r.Notes = append(r.Notes, strings.Join([]string{
-		"Qpid JMS gets a MapMessage or StreamMessage of another protocol as such, where ActiveMQ",
-		"gives it an ObjectMessage. STOMP gets an AMQP sender's message id without the prefix ID:.",
-		"If consumers rely on ActiveMQ's form, set transport.activeMQMapping=true on their connector.",
+		"Qpid JMS gets a MapMessage or StreamMessage of another protocol as an ObjectMessage, and STOMP",
+		"gets an AMQP sender's message id with the prefix ID:, both as from ActiveMQ. For consumers that",
+		"expect the original class or id, set transport.activeMQMapping=false on their connector.",
 		"Connectors that do not set it: " + listOf(names, maxListed) + "."}, "\n"))
 }
 

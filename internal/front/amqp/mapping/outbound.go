@@ -25,9 +25,10 @@ func (p *Payload) Len() int { return len(p.Head) + len(p.Tail) }
 
 // Outbound converts the messages for the consumers of one connector.
 type Outbound struct {
-	// LikeActiveMQ gives up the parts of the mapping that are better than ActiveMQ's but that a
-	// consumer can notice. docs/reference/protocol-differences.md lists them.
+	// LikeActiveMQ keeps the annotations of a delay that is over, as ActiveMQ does.
 	LikeActiveMQ bool
+	// OmitsType leaves out the annotation that names a message's JMS class, as ActiveMQ does.
+	OmitsType bool
 }
 
 // Encode returns the AMQP form of a message. redelivery is the number of earlier deliveries. Encode
@@ -51,7 +52,7 @@ func (out Outbound) Encode(m *message.Message, redelivery int32, nowMS int64) (P
 		o.messageAnnotations = slices.DeleteFunc(o.messageAnnotations, isRelativeSchedule)
 	}
 	o.describe(m)
-	if !out.LikeActiveMQ {
+	if !out.OmitsType {
 		o.declareType(m)
 	}
 	const typicalHead = 256
