@@ -45,7 +45,8 @@ func (b *testBroker) awaitListing(query, pattern string) {
 	wait.For(b.t, wait.Timeout, query+" to match "+pattern, func() (string, bool) {
 		url := b.HTTPURLs()[0] + "api/v1/messages/export?" + query
 		request := must.Get(http.NewRequestWithContext(b.ctx, http.MethodGet, url, nil))(b.t)
-		response := must.Get(http.DefaultClient.Do(request))(b.t)
+		response, err := http.DefaultClient.Do(request)
+		must.OK(b.t, err)
 		defer response.Body.Close()
 		answer := must.Get(io.ReadAll(response.Body))(b.t)
 		return string(answer), regexp.MustCompile("(?s)" + pattern).Match(answer)
