@@ -47,6 +47,8 @@ type Destinations interface {
 	Exists(name message.Destination) bool
 	// IsWildcardQueue reports whether a wildcard is itself the name of a virtual topic's queue.
 	IsWildcardQueue(name message.Destination) bool
+	// IsVirtualTopic reports whether the messages of a topic are copied to consumer queues.
+	IsVirtualTopic(name message.Destination) bool
 	// CountReason counts a reason for the broker and, if it exists, for the destination.
 	CountReason(name message.Destination, r message.Reason)
 }

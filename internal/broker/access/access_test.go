@@ -22,6 +22,8 @@ func (emptyBroker) Exists(message.Destination) bool { return false }
 
 func (emptyBroker) IsWildcardQueue(message.Destination) bool { return false }
 
+func (emptyBroker) IsVirtualTopic(message.Destination) bool { return false }
+
 func (emptyBroker) CountReason(message.Destination, message.Reason) {}
 
 func (emptyBroker) Readable(*message.Principal) []message.Destination { return nil }

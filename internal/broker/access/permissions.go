@@ -21,6 +21,8 @@ var (
 	Send    = Action{Write, "write to"}
 	Create  = Action{Admin, "create"}
 	Delete  = Action{Admin, "remove"}
+
+	sendToAll = Action{Write, "write to every topic that matches"}
 )
 
 // Limits of a connection's cache of decisions. Clients can name any number of destinations that do
@@ -195,7 +197,23 @@ func (r *Permissions) CheckSend(to message.Destination) error {
 	if err := r.CheckAutoCreate(to); err != nil {
 		return err
 	}
-	r.lastSend = to
+	if !to.IsComposite() && !to.IsPattern() {
+		r.lastSend = to
+		return nil
+	}
+	return r.checkWildcardTopics(to) // each time, because a reload can make a topic virtual
+}
+
+// checkWildcardTopics refuses a send to a virtual topic with a wildcard in its name, unless the
+// user may write to all topics that the name matches. The message goes to the queues of them all.
+func (r *Permissions) checkWildcardTopics(to message.Destination) error {
+	isDenied := func(name message.Destination) bool { return !r.Has(Write, name) }
+	for _, m := range to.Split() {
+		if m.IsPattern() && r.control.dests.IsVirtualTopic(m) &&
+			slices.ContainsFunc(policy.Probes(m), isDenied) {
+			return r.deny(sendToAll, m, m)
+		}
+	}
 	return nil
 }
 

@@ -142,6 +142,11 @@ func (r *Registry) IsWildcardQueue(name message.Destination) bool {
 	return name.IsPattern() && r.virtual.table.Feeder(name) != nil
 }
 
+// IsVirtualTopic reports whether the messages of a topic are copied to consumer queues.
+func (r *Registry) IsVirtualTopic(name message.Destination) bool {
+	return r.virtual.table.IsVirtualTopic(name)
+}
+
 // WildcardMatches reports whether a consumer's wildcard matches a destination. A wildcard queue
 // matches only its own name, because other consumers have their own copies of its messages.
 func (r *Registry) WildcardMatches(pattern, name message.Destination) bool {

@@ -12,6 +12,7 @@ type Target struct {
 	To       message.Destination
 	Original message.Destination  // the value for originalDestination
 	By       *policy.VirtualTopic // the rule that feeds To, or nil
+	isMirror bool
 }
 
 // Resolve applies the rules to a message sent to the given destinations, and returns where it is
@@ -54,7 +55,7 @@ func (t *Table) queueSelectors(name message.Destination, path []message.Destinat
 	}
 	for _, r := range t.topics {
 		if r.covers(name) && !r.Local && !r.SelectorAware {
-			for _, queue := range r.queuesOf(name.Name) {
+			for _, queue := range r.queuesOf(name) {
 				forwards = append(forwards, policy.Forward{To: queue})
 			}
 		}
@@ -97,15 +98,17 @@ func (w *walk) visit(c Target) {
 	}
 	w.visited[c.To] = once
 	for _, mirror := range w.Mirrors(c.To) {
-		w.offer(Target{To: mirror, Original: c.Original})
+		w.offer(Target{To: mirror, Original: c.Original, isMirror: true})
 	}
 	composites := w.composites(c.To)
 	stays := len(composites) == 0
 	for _, r := range composites {
 		stays = w.forward(r, c.To) || stays
 	}
+	// A wildcard in a mirror's name is part of the mirrored queue's name, and stands for no topics.
+	mayFeed := !c.isMirror || !c.To.IsPattern()
 	for _, r := range w.topics {
-		if r.covers(c.To) {
+		if mayFeed && r.covers(c.To) {
 			w.feed(r, c)
 			stays = true
 		}
@@ -146,9 +149,21 @@ func (w *walk) feed(r *topicRule, from Target) {
 	if r.SetOriginalDestination {
 		original = from.To
 	}
-	for _, queue := range r.queuesOf(from.To.Name) {
+	queuesOf := r.queuesOf
+	if from.To.IsPattern() && w.mayExpandWildcards() {
+		queuesOf = r.queuesMatching
+	}
+	for _, queue := range queuesOf(from.To) {
 		w.offer(Target{To: queue, Original: original, By: &r.VirtualTopic})
 	}
+}
+
+// mayExpandWildcards reports whether a wildcard in a topic's name stands for all matching topics.
+// It does for a client's message, whose sender this broker has required to have the permission for
+// all those topics. Nothing says that of a peer's message, or of a dead letter, whose topic may be
+// named after the queue that it was sent to.
+func (w *walk) mayExpandWildcards() bool {
+	return w.m == nil || (len(w.m.BrokerPath) == 0 && w.m.Origin() == nil)
 }
 
 // Sources returns the virtual destinations from which a peer's messages can reach name, through one

@@ -44,15 +44,62 @@ func TestAVirtualTopicFeedsTheQueuesThatAreNamedAfterIt(t *testing.T) {
 		if got := send(table, "#V.x"); got != strings.TrimSpace(c.fed+" #V.x") {
 			t.Errorf("%+v: it comes to %s", c, got)
 		}
-		if got := send(table, "#V.*"); got != "#V.*" {
-			t.Errorf("%+v: what is sent to a pattern comes to %s", c, got)
-		}
 		for _, q := range queues {
 			table.Remove(name(q))
 		}
 		if left := table.topics[0]; len(left.queues)+len(left.wildByName) > 0 {
 			t.Errorf("%+v: of queues that are gone it knows %v", c, left)
 		}
+	}
+}
+
+func TestAWildcardTopicFeedsTheQueuesOfAllMatchingTopics(t *testing.T) {
+	table := New(policy.Virtual{Topics: []policy.VirtualTopic{{Name: "V.>", Prefix: "C.*."}}})
+	for q := range strings.FieldsSeq("C.a.V.y C.a.V.x C.b.V.x.1 C.c.V.> C.d.V.* C.e.V.x.> C.f.W.x") {
+		table.Add(name(q))
+	}
+	for _, c := range []struct{ to, ofClient, ofPeer string }{
+		{"#V.>", "C.a.V.x C.b.V.x.1 C.a.V.y C.c.V.> C.d.V.* C.e.V.x.>", "C.c.V.> C.d.V.*"},
+		{"#>", "C.a.V.x C.b.V.x.1 C.a.V.y C.c.V.> C.d.V.* C.e.V.x.>", ""},
+		{"#V.*", "C.a.V.x C.a.V.y C.c.V.> C.d.V.* C.e.V.x.>", "C.c.V.> C.d.V.*"},
+		{"#V.*.1", "C.b.V.x.1 C.c.V.> C.e.V.x.>", "C.c.V.>"},
+		{"#*.y", "C.a.V.y C.c.V.> C.d.V.*", ""},
+		{"#V.>.1", "C.c.V.>", "C.c.V.>"}, // only a final ">" is a wildcard
+		{"#W.>", "", ""},
+	} {
+		if got := send(table, c.to); got != strings.TrimSpace(c.ofClient+" "+c.to) {
+			t.Errorf("a client's message to %s comes to %s", c.to, got)
+		}
+		if got := send(table, c.to, "ID:p"); got != strings.TrimSpace(c.ofPeer+" "+c.to) {
+			t.Errorf("a peer's message to %s comes to %s", c.to, got)
+		}
+	}
+}
+
+func TestAWildcardTopicFeedsQueuesWithAPostfix(t *testing.T) {
+	table := New(policy.Virtual{Topics: []policy.VirtualTopic{{Name: "V.>", Postfix: ".for.*"}}})
+	for q := range strings.FieldsSeq("V.x.for.a V.*.for.b V.x") {
+		table.Add(name(q))
+	}
+	if got, want := send(table, "#V.>"), "V.x.for.a V.*.for.b #V.>"; got != want {
+		t.Errorf("it comes to %q, want %q", got, want)
+	}
+}
+
+// A sender who may write only to the queue Q.mine may also write to the queue Q.*.
+func TestAWildcardInAQueuesNameReachesNoOtherQueuesMirrorOrDeadLetters(t *testing.T) {
+	table := New(policy.Virtual{Mirrors: []policy.Mirror{{Prefix: "V.M."}},
+		Topics: []policy.VirtualTopic{{Name: "V.>", Prefix: "C."}}})
+	table.Add(name("C.V.M.Q.secret"))
+	table.Add(name("C.V.DLQ.Q.secret"))
+	if got, want := send(table, "Q.*"), "#V.M.Q.* Q.*"; got != want {
+		t.Errorf("it comes to %q, want %q", got, want)
+	}
+	dead := &message.Message{}
+	dead.SetOrigin(&message.Origin{Destination: name("Q.*")})
+	got := table.Resolve(dead, []Target{{To: name("#V.DLQ.Q.*")}}, func(Target) bool { return true })
+	if len(got) != 1 {
+		t.Errorf("the dead letter comes to %v", got)
 	}
 }
 

@@ -91,8 +91,12 @@ func (t *Table) Version() uint64 {
 
 // Forwards reports whether any rule applies to messages sent to name.
 func (t *Table) Forwards(name message.Destination) bool {
-	return len(t.composites(name))+len(t.Mirrors(name)) > 0 ||
-		slices.ContainsFunc(t.topics, func(r *topicRule) bool { return r.covers(name) })
+	return len(t.composites(name))+len(t.Mirrors(name)) > 0 || t.IsVirtualTopic(name)
+}
+
+// IsVirtualTopic reports whether a rule copies the messages of a topic to consumer queues.
+func (t *Table) IsVirtualTopic(name message.Destination) bool {
+	return slices.ContainsFunc(t.topics, func(r *topicRule) bool { return r.covers(name) })
 }
 
 // ForwardsAdvisories reports whether any composite forwards an advisory topic.

@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -42,10 +43,13 @@ func topic(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-// covers reports whether the rule makes a topic virtual. A topic with a wildcard in its name is
-// never virtual, or its messages would reach the queues of topics that the sender may not write to.
+// covers reports whether the rule makes a topic virtual. As in ActiveMQ, a topic with a wildcard in
+// its name is virtual if it matches any of the rule's topics.
 func (r *topicRule) covers(name message.Destination) bool {
-	return policy.Matches(topic(r.Name), name) && !name.IsPattern()
+	if name.IsPattern() {
+		return policy.Overlap(topic(r.Name), name)
+	}
+	return policy.Matches(topic(r.Name), name)
 }
 
 // queuePattern returns the pattern that matches the consumer queues of a topic.
@@ -141,16 +145,51 @@ func (r *topicRule) remove(queue message.Destination) {
 	}
 }
 
-// queuesOf returns the consumer queues of a topic.
-func (r *topicRule) queuesOf(topic string) []message.Destination {
-	all := slices.Clip(r.queues[topic])
+// queuesOf returns the consumer queues of a topic. For a topic with a wildcard in its name, those
+// are the queues whose own wildcard matches that name as it is written.
+func (r *topicRule) queuesOf(name message.Destination) []message.Destination {
+	if name.IsPattern() {
+		return r.wildQueues(func(from message.Destination) bool { return policy.Matches(from, name) })
+	}
+	all := slices.Clip(r.queues[name.Name])
 	if len(r.wildByName) > 0 {
-		pattern := r.queuePattern(topic)
+		pattern := r.queuePattern(name.Name)
 		for _, q := range nameindex.Overlapping(&r.wild, pattern) {
 			if policy.Overlap(q.name, pattern) {
 				all = append(all, q.name)
 			}
 		}
 	}
+	return all
+}
+
+// queuesMatching returns the consumer queues of all topics that a pattern matches.
+func (r *topicRule) queuesMatching(pattern message.Destination) (all []message.Destination) {
+	var topics []string
+	for name := range r.queues {
+		if policy.Matches(pattern, topic(name)) {
+			topics = append(topics, name)
+		}
+	}
+	slices.Sort(topics)
+	for _, name := range topics {
+		all = append(all, r.queues[name]...)
+	}
+	overlaps := func(from message.Destination) bool { return policy.Overlap(from, pattern) }
+	return append(all, r.wildQueues(overlaps)...)
+}
+
+// wildQueues returns, in order of creation, the queues whose names are patterns and whose source
+// passes a test.
+func (r *topicRule) wildQueues(passes func(from message.Destination) bool) []message.Destination {
+	var all []message.Destination
+	for name := range r.wildByName {
+		if from, _ := r.source(name); passes(from) {
+			all = append(all, name)
+		}
+	}
+	slices.SortFunc(all, func(a, b message.Destination) int {
+		return cmp.Compare(r.wildByName[a].number, r.wildByName[b].number)
+	})
 	return all
 }
