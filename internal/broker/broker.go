@@ -117,6 +117,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.mqtt.RestoreWills(o.Stored.Records,
 		sessions.WillDeps{Channels: b.channels, Sender: b.willSender})
 	b.sharing.Restore(o.Stored.Records)
+	b.retained.RestoreOwed(o.Stored.Records)
 	b.StartDetours()
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,

@@ -29,18 +29,23 @@ type RetainedSent struct {
 // GiveRetained offers a topic's retained message to this one consumer of the topic, or puts it into
 // the queue through which the consumer reads a virtual topic.
 func (c *Consumer) GiveRetained(t dest.Target) {
-	switch {
-	case !c.info.Destination.IsTopic():
-		if q := c.m.dests.Find(c.info.Destination); q != nil {
-			q.FeedRetained(t, func(m *message.Message) {
-				c.queueRetained(dest.Target{Dest: t.Dest, Message: m})
-			})
-		}
-	case c.durable != nil:
-		c.durable.PutRetained(t)
-	default:
+	if c.durable == nil && c.info.Destination.IsTopic() {
 		c.publishKept(t)
+	} else if q := c.QueueOfRetained(t.Dest.Name); q != nil {
+		q.FeedRetained(t)
 	}
+}
+
+// QueueOfRetained returns the durable subscription's queue or the virtual topic's queue in which
+// the consumer gets a topic's retained message. It returns nil if there is none.
+func (c *Consumer) QueueOfRetained(topic message.Destination) *dest.Destination {
+	switch {
+	case c.durable != nil:
+		return c.durable.Dest
+	case c.info.Destination.IsTopic() || !c.conn.Permissions.MayReceive(topic):
+		return nil
+	}
+	return c.m.dests.Find(c.info.Destination)
 }
 
 // pagedOutRetained has the retained messages that a non-durable subscriber gets from the store. The
@@ -73,7 +78,7 @@ func (c *Consumer) publishKept(t dest.Target) {
 	}
 	c.pagedOut.Add(t, func(m *message.Message) {
 		// The consumer may have been closed meanwhile, or have lost the permission for the topic.
-		if !c.Closed() && lists.Has(c.topics, t.Dest) {
+		if m != nil && !c.Closed() && lists.Has(c.topics, t.Dest) {
 			c.Publish(t.Dest, m)
 		}
 	})
@@ -88,20 +93,6 @@ func (c *Consumer) pageInRetained() {
 	if !p.ReadNext() {
 		c.pagedOut = nil
 	}
-}
-
-func (c *Consumer) queueRetained(t dest.Target) {
-	owner := c.set.m
-	q := owner.dests.Find(c.info.Destination)
-	if q == nil || !c.conn.Permissions.MayReceive(t.Dest.Name) {
-		return
-	}
-	m := t.Message.Clone()
-	m.Destination = q.Name
-	m.OriginalDestination = t.Dest.Name
-	m.BrokerSequence = owner.rt.NextSequence()
-	m.ID = owner.rt.NewMessageID() // a new id, because the queue may still have the original
-	q.Put(m, nil)
 }
 
 // Topics returns the topics that the consumer is attached to. The list must not be modified.

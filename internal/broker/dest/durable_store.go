@@ -83,6 +83,7 @@ func (k *Deposit) Add(h *Binding) {
 		d.ReportDrop(message.MemoryFull, m) // the subscriber may never return to free the memory
 		return
 	}
+	d.ForgoRetained(h.Topic.Name)
 	if k.seq == 0 {
 		k.seq = r.logSequence(m)
 		if stored {

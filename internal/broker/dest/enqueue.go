@@ -52,6 +52,7 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 	r := d.r
 	d.reserve(e.Seq)
 	d.charge(e)
+	d.ForgoRetained(e.Message.OriginalDestination)
 	r.rt.Counts.Enqueued++
 	if d.IsOrdered() {
 		r.hooks.MessageGroups.Added(d, e)

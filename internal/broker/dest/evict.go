@@ -125,6 +125,12 @@ func (r *Registry) evictIdle() {
 	e.low = r.Memory.Used()
 }
 
+// shouldEvict reports whether the memory of a queue, or that of the broker, is short.
+func (d *Destination) shouldEvict() bool {
+	target := d.r.eviction.target
+	return d.MemoryFull() || (target > 0 && d.r.Memory.Used() >= target)
+}
+
 // evict reduces a queue to keep bytes in memory, sparing its first page, and returns the bytes
 // freed.
 func (d *Destination) evict(keep, pageBytes int64) int64 {

@@ -44,6 +44,9 @@ type Retainer interface {
 	// longer the topic's retained message.
 	PageOut(topic message.Destination) *message.Message
 	PageIn(t Target, done func(*message.Message))
+	// Version identifies a topic's retained message, which may be evicted, in a form that can be
+	// stored.
+	Version(topic message.Destination) []byte
 	// Predates is called when a peer's message, which is about to be published, is older than a
 	// consumer's durable subscription and skips it.
 	Predates(c Consumer, t Target)
@@ -87,8 +90,8 @@ type FlowControl interface {
 	RefuseBlocked(d *Destination)
 	// EachBlocking calls f with each destination whose lack of memory blocks sends.
 	EachBlocking(f func(*Destination))
-	// HasSpace reports whether a queue has space for both persistent and other messages.
-	HasSpace(q *Destination) bool
+	// HasSpace reports whether a queue has space for a persistent message, or for another one.
+	HasSpace(q *Destination, persistent bool) bool
 	// DropReason returns why a virtual topic with dropOnResourceLimit skips its queue q, or "".
 	DropReason(q *Destination, stored bool) message.Reason
 	// TempReady releases the replies that wait for a temporary destination.

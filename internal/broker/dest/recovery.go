@@ -210,7 +210,7 @@ func (s *Durable) Recover(retainedOnly, skipRetained bool) {
 		topic.EachRecoverable(retainedOnly || hasPending(topic), func(m *message.Message) {
 			if m == retained {
 				if !skipRetained {
-					s.PutRetained(Target{topic, m})
+					s.Dest.FeedRetained(Target{topic, m})
 				}
 				return
 			}

@@ -68,9 +68,9 @@ type Registry struct {
 	hooks   Hooks
 
 	// owed has the topics whose paged-out retained messages are still to be given to subscribers, and
-	// feeds the queues and durable subscriptions among those subscribers.
+	// feeds the queues and durable subscriptions that have yet to get any retained message.
 	owed  map[*Destination]*owedMessages
-	feeds map[*Destination]*RetainedFeed
+	feeds map[*Destination]*queueFeed
 
 	byName     map[message.Destination]*Destination
 	last       *Destination   // the latest result of Find; one message causes several lookups

@@ -91,6 +91,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	}
 	r.Temp.drop(d)
 	d.dropArchive()
+	d.endFeed()
 	r.hooks.Flow.RefuseBlocked(d)
 	r.recoveryBytes -= d.RecoveryBytes()
 	if d.Queue != nil {

@@ -114,18 +114,3 @@ func (t Target) IsPagedOut() bool {
 
 // PageIn reads a retained message that is paged out; see Retainer.
 func (t Target) PageIn(done func(*message.Message)) { t.Dest.r.hooks.Retainer.PageIn(t, done) }
-
-// PutRetained adds a topic's retained message to this one subscription.
-func (s *Durable) PutRetained(t Target) {
-	s.Dest.FeedRetained(t, func(m *message.Message) {
-		h := s.BindingOf(t.Dest)
-		if h == nil || s.Dest.Gone {
-			return
-		}
-		if why := s.Refuses(m); why != "" {
-			s.Dest.Reasons[why]++
-			return
-		}
-		h.Put(m, nil)
-	})
-}

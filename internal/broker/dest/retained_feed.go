@@ -1,9 +1,9 @@
 package dest
 
 import (
+	"iter"
 	"maps"
 	"slices"
-	"time"
 
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
@@ -12,22 +12,17 @@ import (
 // A new subscriber gets paged-out retained messages a few at a time, so that it needs little
 // memory. No newer message of a topic may overtake them. A send to such a topic therefore starts
 // the read at once, and is blocked by flow control until the subscribers have the retained message.
+// In a transaction, the commit waits instead.
 
-const (
-	// feedCount is how many retained messages are read for a subscriber at a time.
-	feedCount = 16
-	// A feed whose queue has no space checks again after a pause that doubles within these bounds.
-	minFeedPause = 5 * time.Millisecond
-	maxFeedPause = time.Second
-)
+// feedCount is how many retained messages are read for a subscriber at a time.
+const feedCount = 16
 
 // RetainedFeed has the paged-out retained messages that one subscriber has yet to get.
 type RetainedFeed struct {
 	// OnRead is called when all reads that have begun have ended.
-	OnRead   func()
-	unread   lists.FIFO[*owedMessage]
-	reading  int
-	isPaused bool // a timer will call continueFeed
+	OnRead  func()
+	unread  lists.FIFO[*owedMessage]
+	reading int
 }
 
 // owedMessage is a topic's retained message that one subscriber has yet to get.
@@ -44,10 +39,11 @@ type owedMessages struct {
 	open   int // those that are unread or being read
 	// isUrgent means that a send waits, so further reads must begin at once.
 	isUrgent bool
+	waits    []func() // see Registry.AwaitRetained
 }
 
-// Add arranges that give is called with the whole of a paged-out message, unless that message is
-// replaced, is cleared or expires first.
+// Add arranges that give is called with the whole of a paged-out message, or with nil if that
+// message is replaced, is cleared or expires first.
 func (f *RetainedFeed) Add(t Target, give func(*message.Message)) {
 	r := t.Dest.r
 	if r.owed == nil {
@@ -69,6 +65,9 @@ func (f *RetainedFeed) Add(t Target, give func(*message.Message)) {
 
 // IsReading reports whether a read is in progress.
 func (f *RetainedFeed) IsReading() bool { return f.reading > 0 }
+
+// isOpen reports whether any message is unread or being read.
+func (f *RetainedFeed) isOpen() bool { return f.reading > 0 || f.unread.Len() > 0 }
 
 // ReadNext begins the next few reads. It returns false if none is left.
 func (f *RetainedFeed) ReadNext() bool {
@@ -103,9 +102,7 @@ func (o *owedMessage) read() {
 	give, f := o.take(), o.feed
 	f.reading++
 	o.target.PageIn(func(m *message.Message) {
-		if m != nil {
-			give(m)
-		}
+		give(m)
 		o.target.Dest.settleOwed()
 		f.reading--
 		if f.reading == 0 {
@@ -124,6 +121,9 @@ func (d *Destination) settleOwed() {
 	if all.isUrgent {
 		d.r.SpaceFreed()
 	}
+	for _, f := range all.waits {
+		d.r.rt.Soon(f)
+	}
 }
 
 // OwesRetained reports whether a subscriber has yet to get the topic's paged-out retained message.
@@ -139,39 +139,23 @@ func (d *Destination) HurryRetained() {
 	}
 }
 
-// FeedRetained calls put with the whole of a topic's retained message, which is meant for the queue
-// or the durable subscription d. A paged-out message is read when d has space for it.
-func (d *Destination) FeedRetained(t Target, put func(*message.Message)) {
-	if !t.IsPagedOut() {
-		put(t.Message)
-		return
-	}
-	f := d.r.feeds[d]
-	if f == nil {
-		f = &RetainedFeed{}
-		f.OnRead = func() { d.continueFeed(f, minFeedPause) }
-		if d.r.feeds == nil {
-			d.r.feeds = map[*Destination]*RetainedFeed{}
-		}
-		d.r.feeds[d] = f
-		d.r.rt.Soon(f.OnRead)
-	}
-	f.Add(t, put)
-}
+// OwesRetained reports whether Destination.OwesRetained is true for any topic.
+func (r *Registry) OwesRetained() bool { return len(r.owed) > 0 }
 
-func (d *Destination) continueFeed(f *RetainedFeed, pause time.Duration) {
-	switch {
-	case d.r.feeds[d] != f || f.IsReading() || f.isPaused:
-	case d.Gone:
-		f.Cancel()
-		delete(d.r.feeds, d)
-	case f.unread.Len() > 0 && d.Queue.Len() > 0 && !d.r.hooks.Flow.HasSpace(d):
-		f.isPaused = true
-		d.r.rt.After(pause, func() {
-			f.isPaused = false
-			d.continueFeed(f, min(2*pause, maxFeedPause))
-		})
-	case !f.ReadNext():
-		delete(d.r.feeds, d)
+// AwaitRetained reports whether a message to one of some destinations could overtake a paged-out
+// retained message. If so, it begins all those reads, and calls retry when one topic's have ended.
+func (r *Registry) AwaitRetained(sentTo iter.Seq[message.Destination], retry func()) bool {
+	var last *owedMessages
+	for to := range sentTo {
+		for _, name := range r.Expand(to) {
+			if d := r.Find(name); d != nil && d.OwesRetained() {
+				d.HurryRetained()
+				last = r.owed[d]
+			}
+		}
 	}
+	if last != nil {
+		last.waits = append(last.waits, retry)
+	}
+	return last != nil
 }

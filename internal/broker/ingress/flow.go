@@ -174,8 +174,8 @@ func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, 
 func (in *Ingress) bottleneckOfSend(d *dest.Destination, k class,
 ) (*dest.Destination, message.Reason) {
 	at, reason := in.bottleneck(d, k)
-	if reason == message.MemoryFull && d.OwesRetained() {
-		d.HurryRetained()
+	if reason == message.MemoryFull && at.OwesRetained() {
+		at.HurryRetained()
 	}
 	return at, reason
 }
@@ -193,6 +193,8 @@ func (in *Ingress) virtualBottleneck(d *dest.Destination, k class,
 		switch {
 		case to == nil:
 			to = d // only the broker's limits apply
+		case to.OwesRetained() && k&^stored == 0 && to != except:
+			return to, message.MemoryFull
 		case to.Queue == nil && to.Unsubscribed(),
 			target.By != nil && target.By.DropOnResourceLimit && in.DropReason(to, k&stored != 0) != "":
 			continue
@@ -262,8 +264,11 @@ func (in *Ingress) spillShortage(d *dest.Destination) message.Reason {
 func (in *Ingress) MemoryShortage(d *dest.Destination) message.Reason { return in.shortage(d, 0) }
 
 // HasSpace implements dest.FlowControl.
-func (in *Ingress) HasSpace(q *dest.Destination) bool {
-	return in.shortage(q, 0) == "" && in.shortage(q, stored) == ""
+func (in *Ingress) HasSpace(q *dest.Destination, persistent bool) bool {
+	if persistent {
+		return in.shortage(q, stored) == ""
+	}
+	return in.shortage(q, 0) == ""
 }
 
 // StoreFull reports whether the disk is full or storeUsage is reached for a destination.

@@ -20,6 +20,9 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	if s.Peer == nil || d.Name != s.Name || s.purpose == Later {
 		return false
 	}
+	if d.OwesRetained() { // the message waits for a read of the store, and not for memory
+		return false
+	}
 	k := classOf(d, s)
 	if d.Queue != nil {
 		return k == stored && !d.IsVirtual() && d.FullQuota() != nil && in.passesQuota(d, s.Message) &&

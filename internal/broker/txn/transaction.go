@@ -220,18 +220,35 @@ func (tx *Tx) HasBlockedSends() bool {
 	return slices.ContainsFunc(tx.waiting, func(s *ingress.Send) bool { return s.Blocked() != "" })
 }
 
-// awaitSends reports whether a commit or prepare must wait for sends, chunks or other brokers. If
-// so, retry is called later.
+// awaitSends reports whether a commit or prepare must wait for sends, chunks, other brokers or
+// retained messages. If so, retry is called later.
 func (tx *Tx) awaitSends(retry func(error)) bool {
 	if tx.failure != nil {
 		return false
 	}
 	tx.writeChunk()
-	if len(tx.waiting) == 0 && !tx.spill.writing() && !tx.awaitsNeighbours() {
+	isReady := len(tx.waiting) == 0 && !tx.spill.writing()
+	if isReady && !tx.awaitsNeighbours() && !tx.awaitsRetained() {
 		return false
 	}
 	tx.pending = retry
 	return true
+}
+
+// awaitsRetained reports whether a new subscriber must first get the retained message of a topic to
+// which the transaction publishes. A broker that stops reads no more of those messages.
+func (tx *Tx) awaitsRetained() bool {
+	if !tx.m.dests.OwesRetained() || tx.m.rt.Stopping() {
+		return false
+	}
+	sentTo := func(yield func(message.Destination) bool) {
+		for _, s := range tx.sends {
+			if !yield(s.Name) {
+				return
+			}
+		}
+	}
+	return tx.m.dests.AwaitRetained(sentTo, tx.resumePending)
 }
 
 func (tx *Tx) resumePending() {

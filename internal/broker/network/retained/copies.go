@@ -3,6 +3,7 @@ package retained
 import (
 	"slices"
 
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -14,8 +15,9 @@ import (
 
 // fetch is a request for an evicted message. It lasts until the message or a newer version arrives.
 type fetch struct {
-	asked   []*link // the links over which this broker has requested the message
-	waiting []*link // the links whose peers have requested it from this broker
+	asked   []*link             // the links over which this broker has requested the message
+	waiting []*link             // the links whose peers have requested it from this broker
+	owedTo  []*dest.Destination // includes the queues and durable subscriptions that wait for it
 }
 
 func (e *entry) isCopy() bool      { return len(e.path) > 0 }
@@ -29,6 +31,9 @@ func (t *Table) setMessage(e *entry, m *message.Message) {
 		e.inCopies = nil
 	}
 	if e.isEvicted() {
+		for _, q := range e.takeOwed() {
+			q.ForgoRetained(e.name) // it gets a later version as an ordinary message
+		}
 		t.evicted--
 		e.evictedAt = 0
 		e.fetch = nil
@@ -71,13 +76,19 @@ func (t *Table) evict(e *entry) {
 	}
 }
 
-// fetchEvicted requests the evicted messages of a filter.
-func (t *Table) fetchEvicted(filter message.Destination) {
+// fetchEvicted requests the evicted messages of one of a subscriber's filters.
+func (t *Table) fetchEvicted(s *subscriber, filter message.Destination) {
 	if t.evicted == 0 {
 		return
 	}
 	for _, e := range t.candidates(filter) {
-		if e.isEvicted() && policy.Matches(filter, e.name) {
+		if !e.isEvicted() || !policy.Matches(filter, e.name) {
+			continue
+		}
+		if q := s.QueueOfRetained(e.name); q != nil {
+			q.ExpectRetained(e.name)
+			t.fetchOwed(e, q)
+		} else {
 			t.fetchFor(e, nil)
 		}
 	}
@@ -142,6 +153,7 @@ func (t *Table) pruneFetches() {
 func (t *Table) refill(e *entry, a *arrival) {
 	evictedAt := e.evictedAt // setMessage resets evictedAt and fetch
 	f := e.fetch
+	owedTo := e.takeOwed()
 	// Do not take a path through this broker, or two brokers would fetch the message from each other.
 	if !message.Visited(a.path, t.Runtime.ID) {
 		e.path = a.path
@@ -151,6 +163,11 @@ func (t *Table) refill(e *entry, a *arrival) {
 	t.store(e)
 	d := t.Dests.Get(e.name)
 	t.giveRefilled(d, e, evictedAt)
+	for _, q := range owedTo {
+		if q.ExpectsRetained(e.name) { // its subscriber has left, or has come back since
+			q.FeedRetained(dest.Target{Dest: d, Message: e.message})
+		}
+	}
 	if f != nil {
 		for _, l := range f.waiting {
 			l.queueMessage(e)

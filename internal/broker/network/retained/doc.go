@@ -60,7 +60,8 @@
 // retained one, or never. It has the time of its version in Message.Arrival, which ActiveMQ does
 // not use. subscriber.go and given.go make sure that a subscriber gets one of the two. An MQTT
 // SUBSCRIBE on a spoke waits for the answer (Table.Await), so that it sees the order of a single
-// broker.
+// broker. A durable subscription gets a message that is paged out or evicted even if its subscriber
+// leaves or the broker restarts first (owed.go).
 //
 // # Invariants
 //

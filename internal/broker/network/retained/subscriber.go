@@ -73,7 +73,7 @@ func (t *Table) consumerOpened(c *consumer.Consumer) {
 		return
 	}
 	for _, i := range s.interests {
-		t.fetchEvicted(i.filter)
+		t.fetchEvicted(s, i.filter)
 	}
 	for _, d := range c.Topics() {
 		if e := t.entries[d.Name.Name]; e != nil && e.message != nil && t.expectsLive(d, e) {
@@ -107,7 +107,7 @@ func (t *Table) retainedSent(x consumer.RetainedSent) {
 	s.newUntil = t.Runtime.Mono() + demandDelay
 	s.owed = nil
 	for _, i := range s.interests {
-		t.fetchEvicted(i.filter)
+		t.fetchEvicted(s, i.filter)
 	}
 }
 

@@ -417,7 +417,7 @@ func (t *Table) sweep() {
 		case !t.has(e):
 		case e.isTombstone() && tombstones.drops(e):
 			t.forget(e)
-		case e.cached && fewerInterests && !t.interestedIn(e.name):
+		case e.cached && fewerInterests && !t.interestedIn(e.name) && !e.isOwed():
 			t.forget(e)
 		default:
 			kept = append(kept, e)

@@ -299,7 +299,7 @@ func (a *arrival) drain(at roaming.ConnectTime) {
 		name := sub.part(at)
 		switch from, to := s.durable(name), s.durable(sub.Durable); {
 		case name == "": // this filter has no such part
-		case from != nil && from.Copying && from.Size() == 0:
+		case from != nil && from.IsFilling() && from.Size() == 0:
 			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)

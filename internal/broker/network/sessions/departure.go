@@ -284,7 +284,7 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 		isMain := only != nil && !only.Kept && durable.Key.Name == sub.Durable
 		awaitsMain := isMain && only.ConnectTime == s.header.ConnectTime
 		awaited := awaitsMain || (only != nil && only.ConnectTime == times[i])
-		if awaited && durable.Copying {
+		if awaited && durable.IsFilling() {
 			d.due[durable] = math.MaxInt64
 		} else if awaited && durable.Size() > 0 {
 			d.due[durable] = durable.Size()
@@ -414,10 +414,11 @@ func (d *departure) endWhenEmpty() {
 	s.t.end(s)
 }
 
-// awaitCopies keeps the successor waiting while kept messages are still being read from the store.
+// awaitCopies keeps the successor waiting while kept or retained messages are still being read from
+// the store.
 func (d *departure) awaitCopies() {
-	isCopying := func(x *dest.Durable) bool { return x.Copying }
-	if d.copyTimer != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(d.due)), isCopying) {
+	isFilling := (*dest.Durable).IsFilling
+	if d.copyTimer != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(d.due)), isFilling) {
 		return
 	}
 	d.copyTimer = d.s.t.rt.After(copyPoll, func() {

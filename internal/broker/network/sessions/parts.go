@@ -163,4 +163,4 @@ func (s *session) isEmpty() bool {
 }
 
 // isDrained reports whether a durable subscription has no message, and is not about to get some.
-func isDrained(d *dest.Durable) bool { return d.Size() == 0 && !d.Copying }
+func isDrained(d *dest.Durable) bool { return d.Size() == 0 && !d.IsFilling() }
