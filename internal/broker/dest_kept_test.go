@@ -337,6 +337,51 @@ func TestConsumedMessagesNeverBlockASender(t *testing.T) {
 	}
 }
 
+// laggingDisk is a disk of which logs take a part, and which frees deleted messages only when
+// compact is called.
+func (h *testBroker) laggingDisk(capacity int64) (compact func()) {
+	var highest int64
+	h.space = func() store.Space {
+		highest = max(highest, h.disk.Space().UsedBytes)
+		s := store.Space{UsedBytes: highest + capacity/10, ReserveBytes: capacity / 8}
+		s.FreeBytes = max(0, capacity-s.UsedBytes)
+		s.Full = s.FreeBytes < s.ReserveBytes
+		return s
+	}
+	return func() { highest = 0 }
+}
+
+func TestConsumedMessagesFailNoSendOnADiskThatFreesSpaceLate(t *testing.T) {
+	const capacity, size = 1 << 20, 4000
+	// fill returns how many messages a broker takes before it refuses one. No time passes, and no
+	// space is freed, until a send waits.
+	fill := func(keep func(*Options)) (h *testBroker, n int64) {
+		h = startUnchecked(t, func(o *Options) {
+			keep(o)
+			o.SendFailIfNoSpace = true
+		})
+		compact := h.laggingDisk(capacity)
+		g := h.connect("g", "g", "", nil)
+		g.pass(g.consume("g", queueQ), queueQ, 1, 150, size)
+		compact()
+		h.advance(time.Minute)
+		for ; ; n++ {
+			sent := g.submit(g.newLargeMessage("g", queueTo, 10_000+n, size, true))
+			for h.run(); !g.answered(sent); h.advance(time.Second) {
+				compact()
+			}
+			if g.response(sent).Exception != nil {
+				return h, n
+			}
+		}
+	}
+	_, want := fill(func(*Options) {})
+	h, got := fill(keepingAnHour)
+	if s := h.keptStatus(queueQ); got < want-1 || s.Evicted == 0 || s.Messages > 0 {
+		t.Errorf("the store takes %d waiting messages, and %d without keepConsumed: %+v", got, want, s)
+	}
+}
+
 func TestWithoutRoomTheAcknowledgementIsWrittenAlone(t *testing.T) {
 	h := startBroker(t, nil, keepingAnHour)
 	g := h.connect("g", "g", "", nil)

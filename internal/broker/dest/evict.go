@@ -68,8 +68,10 @@ func (r *Registry) EvictForBlockedSends() {
 // ForceEviction makes the next call of Evict run a pass if memory is short at all.
 func (r *Registry) ForceEviction() { r.eviction.next = r.eviction.target }
 
-// Evict frees memory if it is short. It is called at the end of each loop iteration.
+// Evict frees memory if it is short, and the disk space of consumed messages. It is called at the
+// end of each loop iteration.
 func (r *Registry) Evict() {
+	r.archives.watchDisk()
 	r.evictEntries()
 	r.dropIndexesIfShort()
 }

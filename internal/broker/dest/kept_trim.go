@@ -24,6 +24,12 @@ const (
 	minTrimEntries = 8
 	maxTrimEntries = 4096
 	maxTrimBytes   = 4 << 20
+	// A store may leave deleted messages on its disk until they are 1/garbageShare of its size.
+	garbageShare = 4
+	// The space is also measured whenever 1/keptWatch of the disk's spare space has gone.
+	keptWatch = 8
+	// KeptFreeTime is how long a store is given to free the space of deleted messages.
+	KeptFreeTime = 10 * time.Second
 )
 
 // archives is the state of all Archives of a broker.
@@ -36,6 +42,10 @@ type archives struct {
 	roomBytes int64 // the most that they may have
 	// unfreedBytes estimates the deleted messages whose space the store has not freed yet.
 	unfreedBytes int64
+	// freedBy is when that should have happened for the messages that have given way; monotonic.
+	freedBy time.Duration
+	// measureBelow is the disk's spare space at which to measure again before the next review.
+	measureBelow int64
 
 	reviewing bool // a timer is set
 	reading   bool
@@ -44,6 +54,25 @@ type archives struct {
 // KeptBytes returns the part of the store's size that is due to consumed messages. It does not
 // count towards storeUsage, because those give way.
 func (r *Registry) KeptBytes() int64 { return r.archives.bytes + r.archives.unfreedBytes }
+
+// KeptGiveWay reports whether consumed messages still take space that the store is about to free.
+func (r *Registry) KeptGiveWay() bool {
+	k := &r.archives
+	return k.bytes > 0 || (k.unfreedBytes > 0 && r.rt.Mono() < k.freedBy)
+}
+
+// watchDisk makes the messages give way at once to senders that fill the disk between two reviews.
+// It is called at the end of each loop iteration.
+func (k *archives) watchDisk() {
+	if k.bytes == 0 {
+		return
+	}
+	space := k.r.journal.Storage().Space()
+	if space.FreeBytes >= 0 && space.FreeBytes-space.ReserveBytes < k.measureBelow {
+		k.measure()
+		k.trimNext()
+	}
+}
 
 // start begins the reviews, unless they are running.
 func (k *archives) start() {
@@ -91,10 +120,16 @@ func (k *archives) measure() {
 		k.unfreedBytes = min(k.unfreedBytes, limit/2)
 	}
 	if space.FreeBytes >= 0 {
-		left = min(left, space.FreeBytes-space.ReserveBytes+used-waiting)
+		// What the store uses beyond the waiting messages is not all room. The store also has its logs,
+		// and frees deleted messages late. So the last consumed message goes well before the disk is
+		// full, while the store still has the space to compact itself.
+		spare := space.FreeBytes - space.ReserveBytes
+		overhead := space.ReserveBytes + waiting/garbageShare
+		left = min(left, spare+used-waiting-overhead)
+		k.measureBelow = spare - max(spare, space.ReserveBytes)/keptWatch
 	}
-	// Senders wait, and it is unknown for how much: a database does not tell its free space.
-	if j.Holding() || (space.Full && space.FreeBytes < 0) {
+	// Senders wait, and it is unknown for how much.
+	if j.Holding() || j.DiskFullWith(0) {
 		left = min(left, k.bytes)
 	}
 	k.roomBytes = max(0, left/2)
@@ -217,6 +252,9 @@ func (k *archives) deleteFront(a *Archive, page []store.Stored, untilMs int64) {
 					break
 				}
 				a.evicted++
+				if givesWay {
+					k.freedBy = k.r.rt.Mono() + KeptFreeTime
+				}
 			}
 		}
 		before := d.StoredBytes()

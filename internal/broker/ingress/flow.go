@@ -104,7 +104,8 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send, k class,
 	reason message.Reason) outcome {
 	d := q.dest
-	freedSoon := reason == message.MemoryFull && (at.OwesRetained() || in.dests.Temp.WillFree(at))
+	memorySoon := reason == message.MemoryFull && (at.OwesRetained() || in.dests.Temp.WillFree(at))
+	freedSoon := memorySoon || (reason == message.StoreFull && in.awaitsKept(at))
 	switch {
 	case s.Peer == nil && in.FailsIfNoSpace(at) && !freedSoon:
 		s.RefuseFor(d, reason, noSpaceError(at, s, reason, "reached"))
@@ -276,6 +277,12 @@ func (in *Ingress) StoreFull(d *dest.Destination) bool {
 	return in.journal.DiskFullWith(0) || in.OverStoreLimit(d)
 }
 
+// awaitsKept reports whether a full store has space for a destination as soon as the consumed
+// messages have given way. Those do not count towards storeUsage.
+func (in *Ingress) awaitsKept(d *dest.Destination) bool {
+	return in.dests.KeptGiveWay() && !in.OverStoreLimit(d)
+}
+
 // OverStoreLimit reports whether the store, with pending writes, has reached the destination's
 // share of storeUsage (storeUsageHighWaterMark).
 func (in *Ingress) OverStoreLimit(d *dest.Destination) bool {
@@ -312,7 +319,7 @@ func (in *Ingress) DropReason(q *dest.Destination, stored bool) message.Reason {
 		return ""
 	}
 	if stored {
-		if in.StoreFull(q) {
+		if in.StoreFull(q) && !in.awaitsKept(q) {
 			return message.StoreFull
 		}
 		if q.FullQuota() != nil {

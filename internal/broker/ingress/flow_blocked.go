@@ -364,13 +364,16 @@ func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reaso
 func (in *Ingress) setTimeout(q *blockedSends, s *Send) {
 	timeout := in.cfg.FailAfter
 	how := "Wait Timeout"
-	at, _ := in.bottleneck(q.dest, s.wait.class)
+	at, shortage := in.bottleneck(q.dest, s.wait.class)
 	if at.Policy.Memory.SendFailIfNoSpaceAfter >= 0 {
 		timeout = at.Policy.Memory.SendFailIfNoSpaceAfter
 	}
 	if in.FailsIfNoSpace(at) {
 		timeout = spillWait
 		how = "reached"
+		if shortage == message.StoreFull {
+			timeout = dest.KeptFreeTime
+		}
 	}
 	if timeout > 0 && s.Peer == nil {
 		s.wait.timer = in.rt.After(timeout, func() {

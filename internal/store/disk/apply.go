@@ -37,6 +37,7 @@ type applier struct {
 	committed bool // see writeMode
 
 	removed      int64 // estimated bytes of the deleted messages
+	keptGarbage  keptGarbage
 	sweptOrphans []store.ExpiredRef
 	ranges       []deletedRange
 
@@ -122,6 +123,7 @@ func (s *Store) write(batches []*store.Batch, mode writeMode) error {
 	a.order, a.putTo, a.sweptOrphans = a.order[:0], a.putTo[:0], a.sweptOrphans[:0]
 	a.ranges, a.released = a.ranges[:0], a.released[:0]
 	a.removed, a.format, a.committed = 0, mode.format, mode.committed
+	a.keptGarbage = keptGarbage{}
 	err := a.add(batches)
 	if err == nil && mode.agree != nil {
 		err = a.addAgreed(mode.agree)
@@ -427,7 +429,11 @@ func (a *applier) putHeader(h *store.Header) error {
 			"store: destination %d is a prepared transaction and cannot get a second header", h.ID)
 	}
 	w.header, w.head, w.reserved, w.bands = true, h.Head, h.Reserved, bandSpans(h)
-	a.s.compactor.live.Add(w.d.updateSize(h))
+	growth := w.d.updateSize(h)
+	a.s.compactor.live.Add(growth)
+	if _, isKept := h.KeptOf(); isKept && growth < 0 {
+		a.keptGarbage.add(h.ID, h.Head, -growth)
+	}
 	switch {
 	case len(h.Bands) > 0:
 		a.requireFormat(formatBands)
@@ -533,6 +539,7 @@ func (a *applier) deleteMessage(op *store.Op) error {
 func (a *applier) publish() {
 	s := a.s
 	s.compactor.deleted(a.removed) // any flush that starts from now on includes these deletes
+	s.compactor.kept.add(a.keptGarbage)
 	s.reclaimer.release(a.released)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,12 +27,13 @@ const maxWaitTicks = 120
 // compacted.
 const steadyTicks = 20
 
-// compactor decides when deleted messages are worth a flush or a compaction. Apart from the atomic
-// counters, only compactLoop uses it.
+// compactor decides when deleted messages are worth a flush or a compaction. Apart from the first
+// group of fields, only compactLoop uses it.
 type compactor struct {
 	unflushed    atomic.Int64 // estimated bytes deleted since the last flush
 	deletedTotal atomic.Int64 // the same since Open
 	live         atomic.Int64 // size of all messages according to the headers, subscriptions included
+	kept         unfreedKept
 
 	idle          int   // ticks since the last flush
 	wait          int   // ticks that the next flush waits, because earlier ones freed little
@@ -123,7 +124,7 @@ func (s *Store) compactLoop(ctx context.Context) error {
 		flushed := s.space.Used() - s.space.Logs()
 		consumed := s.compactor.backlogIsConsumed(flushed, s.compactor.live.Load(), s.opts.MemTableBytes)
 		switch tight := s.space.Tight(); {
-		case tight && s.unblock(ctx):
+		case tight && (s.unblock(ctx) || s.freeKept(ctx)):
 		case tight || consumed:
 			s.compactOrFlush(ctx)
 		default:
