@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"hopwire/internal/store/sqlstore"
@@ -20,12 +21,22 @@ const countCommit = `
 // minute later.
 const messageRange = `(dest = ? AND seq >= ? AND seq < ?)`
 
+const laterEntryParts = `(dest = ? AND kind = ? AND hash = ? AND part > 0)`
+
 func deletion(table, condition string) *list {
 	return &list{head: `DELETE t FROM ` + table + ` t FORCE INDEX (PRIMARY) WHERE `, row: condition}
 }
 
 func insertion(into, row, tail string) *list {
 	return &list{head: `INSERT INTO ` + into + ` VALUES `, row: row, tail: tail, values: true}
+}
+
+// repeatable makes an insertion skip the rows that the table has already.
+func repeatable(l *list) *list {
+	if l.values && l.tail == "" {
+		l.tail = ` ON DUPLICATE KEY UPDATE part = part`
+	}
+	return l
 }
 
 // listOf returns the statement of a change. That of an insertion has the part as its last column.
@@ -62,6 +73,26 @@ func (c *connection) Write(ctx context.Context, w *sqlstore.Transaction,
 	t := c.begin(ctx, `READ WRITE`)
 	t.each = func(r row) { logBytes = r.number(0) }
 	t.add(countCommit, w.Epoch, w.Commits, w.LogBytes)
+	if w.Piece != nil {
+		t.addPiece(w.Statements[0], w.Piece)
+	} else {
+		t.addStatements(w)
+	}
+	t.add(`SELECT log_bytes FROM hopwire_state`)
+	t.add(requirePrimary)
+	err = t.commit()
+	switch number := errorNumber(err); {
+	case number == nullValue:
+		return 0, sqlstore.ErrFenced
+	case (number == tableFull || number == diskFull) && !c.Closed():
+		return 0, fmt.Errorf("%w: %w", sqlstore.ErrDiskFull, err)
+	case (number == binlogCacheFull || number == hookFailed) && w.MaySplit:
+		return 0, sqlstore.ErrTooLarge
+	}
+	return logBytes, err
+}
+
+func (t *transaction) addStatements(w *sqlstore.Transaction) {
 	frees := false
 	for _, st := range w.Statements {
 		switch st.Change {
@@ -78,27 +109,19 @@ func (c *connection) Write(ctx context.Context, w *sqlstore.Transaction,
 				SELECT %d, log, log_seq FROM hopwire_message FORCE INDEX (PRIMARY) WHERE `, w.Commits),
 				row: messageRange}, st)
 		case sqlstore.PutEntries: // the old value may have more parts than the new one
-			t.addRows(deletion(`hopwire_entry`, `(dest = ? AND kind = ? AND hash = ? AND part > 0)`),
+			t.addRows(deletion(`hopwire_entry`, laterEntryParts),
 				&sqlstore.Statement{Numbers: st.Numbers, Values: st.Values[:1]})
 		default:
 		}
-		t.addRows(listOf(st.Change), st)
+		l := listOf(st.Change)
+		if w.MayRepeat {
+			l = repeatable(l)
+		}
+		t.addRows(l, st)
 	}
 	if frees {
 		t.add(deleteUnreferenced, w.Commits, w.Commits, w.Commits, w.Commits)
 	}
-	t.add(`SELECT log_bytes FROM hopwire_state`)
-	t.add(requirePrimary)
-	err = t.commit()
-	switch number := errorNumber(err); {
-	case number == nullValue:
-		return 0, sqlstore.ErrFenced
-	case (number == tableFull || number == diskFull) && !c.Closed():
-		return 0, fmt.Errorf("%w: %w", sqlstore.ErrDiskFull, err)
-	case (number == binlogCacheFull || number == hookFailed) && w.MaySplit:
-		return 0, sqlstore.ErrTooLarge
-	}
-	return logBytes, err
 }
 
 // deleteUnreferenced deletes the messages that hopwire_freed names, unless they still have a
@@ -118,27 +141,36 @@ const freedMessages = `hopwire_freed f FORCE INDEX (PRIMARY)
 
 // addRows adds the rows of a statement to a list.
 func (t *transaction) addRows(l *list, st *sqlstore.Statement) {
-	var args []driver.Value
 	for i := range st.Numbers[0] {
-		for part, more := 0, true; more; part++ {
-			args, more = args[:0], false
-			for _, column := range st.Numbers {
-				args = append(args, column[i])
-			}
-			for j, column := range st.Values {
-				value := column[i]
-				if isHash := j == 0 && st.Change != sqlstore.InsertMessages; !isHash {
-					value = value[min(part*partBytes, len(value)):]
-					more = more || len(value) > partBytes
-				}
-				args = append(args, value[:min(partBytes, len(value))])
-			}
-			if l.values {
-				args = append(args, int64(part))
-			}
-			t.addRow(l, args...)
-		}
+		t.addParts(l, st, i, 0, math.MaxInt)
 	}
+}
+
+// addParts adds the parts from <= part < to of a statement's row i to a list. It reports whether
+// the row has further parts.
+func (t *transaction) addParts(l *list, st *sqlstore.Statement, i, from, to int) (more bool) {
+	var space [10]driver.Value
+	more = true
+	for part := from; more && part < to; part++ {
+		args := space[:0]
+		more = false
+		for _, column := range st.Numbers {
+			args = append(args, column[i])
+		}
+		for j, column := range st.Values {
+			value := column[i]
+			if isHash := j == 0 && st.Change != sqlstore.InsertMessages; !isHash {
+				value = value[min(part*partBytes, len(value)):]
+				more = more || len(value) > partBytes
+			}
+			args = append(args, value[:min(partBytes, len(value))])
+		}
+		if l.values {
+			args = append(args, int64(part))
+		}
+		t.addRow(l, args...)
+	}
+	return more
 }
 
 // setRedelivery adds a list for each redelivery count.

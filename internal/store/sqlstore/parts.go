@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/gob"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -19,7 +20,8 @@ import (
 //  3. The parts are run in order, and each transaction updates that entry.
 //  4. That entry and the parts are deleted.
 //
-// A new master goes on with step 3 if the entry exists, and then does step 4.
+// A new master goes on with step 3 if the entry exists, and then does step 4. In steps 1, 3 and 4,
+// a single message may itself need several transactions (pieces.go).
 //
 // A standby of 0.9.0 would take half of a write for the whole. It has read the format of the tables
 // long before it takes over, so a higher format would not stop it. But it refuses a store with a
@@ -86,12 +88,14 @@ func (s *Store) writeInParts(t *Transaction, mayRefuse bool) error {
 		}
 		staging := &Transaction{}
 		staging.setEntry(stagedKey(strconv.Itoa(i)), value.Bytes())
-		if err := s.commit(staging, mayRefuse); err != nil {
+		if err := s.commitOrDivide(staging, mayRefuse); err != nil {
 			return cmp.Or(s.deleteStaged(), err)
 		}
 	}
 	p := progress{Parts: len(parts)}
-	if err := s.commitProgress(&Transaction{LogBytes: t.LogBytes}, p); err != nil {
+	begin := &Transaction{LogBytes: t.LogBytes}
+	begin.setProgress(p)
+	if err := s.commit(begin, false); err != nil {
 		return err
 	}
 	for ; p.Next < p.Parts; p.Next++ {
@@ -193,7 +197,20 @@ func (b *boundedWrite) flush() error {
 	t := b.open
 	b.open = &Transaction{}
 	b.bytes = 0
-	return b.store.commitProgress(t, b.progress)
+	changes := t.Statements
+	clear(t.latest[:]) // so that the progress joins none of those statements
+	t.setProgress(b.progress)
+	t.MaySplit = true
+	t.MayRepeat = true // the previous master may have ended in commitEachRow
+	if err := b.store.commit(t, false); !errors.Is(err, ErrTooLarge) {
+		return err
+	}
+	if err := b.store.commitEachRow(changes, false); err != nil {
+		return err
+	}
+	t = &Transaction{}
+	t.setProgress(b.progress)
+	return b.store.commit(t, false)
 }
 
 // deleteRange deletes the rows from <= seq < to, which it reads first to learn their sizes.
@@ -231,8 +248,8 @@ func (r *reader) rowSizes(q PageQuery) ([]rowSize, error) {
 	})
 }
 
-// commitProgress commits a transaction together with the entries progressName and unfinishedKey.
-func (s *Store) commitProgress(t *Transaction, p progress) error {
+// setProgress adds the entries progressName and unfinishedKey to a transaction.
+func (t *Transaction) setProgress(p progress) {
 	value, _ := json.Marshal(p) // numbers cannot fail
 	t.setEntry(stagedKey("progress"), value)
 	if p.Next < p.Parts {
@@ -241,7 +258,6 @@ func (s *Store) commitProgress(t *Transaction, p progress) error {
 		t.setEntry(unfinishedKey, nil)
 	}
 	t.KeptLogs, t.KeptSeqs = []int64{}, []int64{} // the new references are stored by now
-	return s.commit(t, false)
 }
 
 func stagedKey(name string) entryKey {
@@ -296,7 +312,7 @@ func (s *Store) deleteStaged() error {
 	for i := 0; i < len(staged) && err == nil; i++ {
 		t := &Transaction{}
 		t.setEntry(entryKey{kind: StagedEntry, name: string(staged[i].Name)}, nil)
-		err = s.commit(t, false)
+		err = s.commitOrDivide(t, false)
 	}
 	return err
 }

@@ -87,9 +87,10 @@ type Store struct {
 	committed  atomic.Int64              // state.commits, for reads
 	fullUntil  atomic.Pointer[time.Time] // nil unless the database has run out of space
 
-	whole    sync.RWMutex // locked while the tables have only a part of a write
-	applying sync.Mutex
-	state    state
+	whole       sync.RWMutex // locked while the tables have only a part of a write
+	wholeValues sync.RWMutex // locked while they have only a part of a message or an entry
+	applying    sync.Mutex
+	state       state
 }
 
 // Open waits for the database and for the lease, and returns the store. ctx applies only to that.
@@ -106,7 +107,9 @@ func Open(ctx context.Context, d Database, o Options) (*Store, error) {
 	}
 	s.lastCommit = s.committed.Load
 	s.query = func(work time.Duration, f attempt) error {
+		s.wholeValues.RLock()
 		err := s.reading.run(s.ctx, work, f)
+		s.wholeValues.RUnlock()
 		if _, lost := errors.AsType[lostWritesError](err); lost {
 			s.fail(err)
 		}

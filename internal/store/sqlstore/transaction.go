@@ -63,6 +63,10 @@ type Transaction struct {
 	// MaySplit lets Write fail with ErrTooLarge. Otherwise that failure is transient, because an
 	// operator can raise the limit.
 	MaySplit bool
+	// MayRepeat means that the tables may already have some of the rows that it inserts. It and Piece
+	// are set only for a dialect that returns ErrTooLarge.
+	MayRepeat bool
+	Piece     *Piece
 
 	latest [Changes]*Statement
 	work   time.Duration
