@@ -75,10 +75,14 @@ func (p origin) matches(site origin) bool {
 
 // request is what an upgrade request says about the page that has made it.
 type request struct {
-	origin, host   string // the headers
-	isLocal        bool   // the client is on the broker's machine
-	hasCertificate bool
+	origin, host, userAgent string // the headers
+	isTLS, hasCertificate   bool
 }
+
+// isBrowser reports whether a browser has made the request. Every browser calls itself Mozilla, and
+// a page cannot change the headers of a WebSocket. Any other client can send whatever origin it
+// likes, or none, so refusing its origin would protect nothing.
+func (r request) isBrowser() bool { return strings.Contains(r.userAgent, "Mozilla") }
 
 // check decides about a request. An error refuses it. A foreign page may connect, but its login
 // must have a password that the broker checks.
@@ -92,8 +96,10 @@ func (o Origins) check(r request) (isForeign bool, err error) {
 	switch {
 	case isSite && isListed:
 		return false, nil
+	case isSite && !r.isBrowser() && r.hasDialled(site): // Paho and other libraries send this origin.
+		return false, nil
 	case o.listed != nil:
-	case isSite && (isLoopback(site.host) || r.isOwn(site)):
+	case !r.isBrowser(), isSite && (isLoopback(site.host) || r.isOwn(site)):
 		return false, nil
 	case !r.hasCertificate: // a browser presents its certificate for any page
 		return true, nil
@@ -102,16 +108,18 @@ func (o Origins) check(r request) (isForeign bool, err error) {
 		" connector's option %s", r.origin, originsOption)
 }
 
-// isOwn reports whether a site is on the host that the client has dialled. Client libraries such as
-// Paho send that as their origin.
-func (r request) isOwn(site origin) bool {
+// hasDialled reports whether the client has connected to the host of a site.
+func (r request) hasDialled(site origin) bool {
 	dialled, ok := parseOrigin(r.host)
-	if !ok || dialled.host != site.host {
-		return false
-	}
-	// Any site can point its own name at 127.0.0.1, and then seems to be the broker's host.
+	return ok && dialled.host == site.host
+}
+
+// isOwn reports whether a page is on the broker's host. Any site can point its own name at the
+// broker's address, so a name needs proof. With TLS, the browser has checked the name against the
+// broker's certificate.
+func (r request) isOwn(site origin) bool {
 	_, err := netip.ParseAddr(site.host)
-	return !r.isLocal || err == nil || isMachineName(site.host)
+	return r.hasDialled(site) && (err == nil || r.isTLS || isMachineName(site.host))
 }
 
 func isLoopback(host string) bool {

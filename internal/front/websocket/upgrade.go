@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 
 	ws "github.com/coder/websocket"
@@ -49,9 +48,8 @@ func (s *server) upgrade(c *transport.Conn) (*transport.Conn, front.Choice, erro
 		w.answer(r)
 		return nil, front.Choice{}, io.EOF
 	}
-	client, _ := netip.ParseAddrPort(c.RemoteAddr().String())
-	page := request{origin: r.Header.Get("Origin"), host: r.Host,
-		isLocal: client.Addr().IsLoopback(), hasCertificate: len(c.PeerCertificates()) > 0}
+	page := request{origin: r.Header.Get("Origin"), host: r.Host, userAgent: r.UserAgent(),
+		isTLS: c.Encrypted(), hasCertificate: len(c.PeerCertificates()) > 0}
 	isForeign, err := s.origins.check(page)
 	if err != nil {
 		return w.refuse(http.StatusForbidden, err)

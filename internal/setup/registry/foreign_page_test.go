@@ -1,7 +1,12 @@
 package registry_test
 
 import (
+	"context"
+	"io"
+	"net"
+	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -11,6 +16,7 @@ import (
 	"hopwire/test/kit/certs"
 	"hopwire/test/kit/inproc"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
 
@@ -46,5 +52,44 @@ func TestAForeignPageIsAdmittedOnlyIfItsPasswordIsChecked(t *testing.T) {
 				b.logs("give them a login")
 			}
 		}
+	}
+}
+
+func TestPahoNeedsNoPasswordUnderANameThatLeadsToLoopback(t *testing.T) {
+	t.Parallel()
+	python := need.Python(t, "paho")
+	for _, connector := range []string{"ws", "ws?websocket.allowedOrigins=shop.example"} {
+		_, port, _ := net.SplitHostPort(start(t, connector).address("ws"))
+		out, err := exec.CommandContext(t.Context(), python, "testdata/paho_by_name.py",
+			port).CombinedOutput()
+		if err != nil || string(out) != "accepted\n" {
+			t.Errorf("%s: %v: %s", connector, err, out)
+		}
+	}
+}
+
+func TestASiteThatPointsItsNameAtTheBrokerNeedsAPasswordButALibraryDoesNot(t *testing.T) {
+	t.Parallel()
+	b := start(t, "ws?proxyProtocolFrom=127.0.0.1")
+	// The header of the PROXY protocol makes the client one of another machine.
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, b.address("ws"))
+		if err == nil {
+			_, err = io.WriteString(conn, "PROXY TCP4 192.0.2.7 192.0.2.1 40000 61614\r\n")
+		}
+		return conn, err
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
+	defer cancel()
+	for userAgent, answer := range map[string]string{"Mozilla/5.0": "ERROR\n", "": "CONNECTED\n"} {
+		//nolint:bodyclose // the library closes it
+		conn, _, err := ws.Dial(ctx, "ws://other.example:61614", &ws.DialOptions{
+			HTTPClient: &http.Client{Transport: &http.Transport{DialContext: dial}},
+			HTTPHeader: http.Header{"Origin": {"http://other.example"}, "User-Agent": {userAgent}}})
+		must.OK(t, err)
+		p := &page{t, ctx, conn}
+		p.send(stompConnect)
+		p.expect(ws.MessageText, answer, "\x00")
+		_ = conn.CloseNow() // the broker may have closed it
 	}
 }

@@ -31,6 +31,7 @@ func (b *broker) upgrade(scheme, origin string, own []*certs.Identity, offered .
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: b.ca.ClientConfig(own...)}}}
 	if origin != "" {
 		o.HTTPHeader.Set("Origin", origin)
+		o.HTTPHeader.Set("User-Agent", "Mozilla/5.0")
 	}
 	//nolint:bodyclose // the library closes it
 	conn, response, err := ws.Dial(ctx, scheme+"://"+b.address(scheme)+"/any/path", o)
