@@ -22,6 +22,7 @@ type Web struct {
 	// any user.
 	Admins, Readers []string
 	Clients         WebClients
+	HasAPI          bool      // the file serves ActiveMQ's /api/message
 	Files           *WebFiles // nil without a file server
 	PublicURL       string    // as --http-public-url, which replaces it
 }
@@ -83,7 +84,7 @@ func (b *builder) web(n *spring.Node, broker *Broker) *Web {
 			Fix("use Hopwire's console, or run the application elsewhere against /api/jolokia")
 	}
 	w := &Web{Pos: n.Pos, Ports: s.Ports, Admins: s.Admins, Readers: s.Readers, Clients: s.Clients,
-		Files: s.Files, PublicURL: s.PublicURL}
+		Files: s.Files, PublicURL: s.PublicURL, HasAPI: s.HasAPI}
 	if s.Files != nil {
 		users := "the realm"
 		if !s.Authenticates && (w.IsLoopback() || s.Users == "" && s.Realm == "") {

@@ -74,7 +74,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	h := &httpPort{asked: o, plan: plan}
 	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows,
 		JMXDomain: s.config.JMX.Domain,
-		Messages:  o.Messages || o.MessageSessions, MessageSessions: o.MessageSessions,
+		Messages:  plan.HasAPI || o.Messages || o.MessageSessions, MessageSessions: o.MessageSessions,
 		PublicURL: plan.PublicURL, Log: b.log, Peers: s.httpPeers(b.keys),
 		NotReady:  func() string { return h.notReady(b, waiting) },
 		NotLive:   func() string { return h.notLive(b) },

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
@@ -217,6 +218,26 @@ func TestAMissingJettyXMLIsReportedAsAClosedPortOnlyWithoutAnAddress(t *testing.
 		}
 		if got := s.Notices(); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("--http %q: the notices are %q, want %q", address, got, want)
+		}
+	}
+}
+
+func TestMessagesAreServedWithoutAFlagOnlyIfJettyXMLHasThatApplication(t *testing.T) {
+	const api = `<bean class="org.eclipse.jetty.webapp.WebAppContext">
+		<property name="contextPath" value="/api"/></bean>`
+	for bean, want := range map[string]string{"": "404", api: "204"} {
+		s, _ := withJetty(t, inMemory, "0", "ann: a, admin", fromFile)
+		path := filepath.Join(filepath.Dir(s.File()), "jetty.xml")
+		text := strings.Replace(string(must.Get(os.ReadFile(path))(t)), "<!--connector-->", bean, 1)
+		must.OK(t, os.WriteFile(path, []byte(text), 0o600))
+		s = must.Get(Parse(s.File(), `<beans><broker persistent="false"/>
+			<import resource="jetty.xml"/></beans>`, s.options))(t)
+		url := startUntilCleanup(t, s).HTTPURLs()[0] + "api/message/Q?type=queue&readTimeout=1"
+		if got := fetch(strings.Replace(url, "//", "//ann:a@", 1)); !strings.HasPrefix(got, want) {
+			t.Errorf("with %q, the answer is %s", bean, got)
+		}
+		if got := fetch(url); !strings.HasPrefix(got, "401") {
+			t.Errorf("with %q and no login, the answer is %s", bean, got)
 		}
 	}
 }

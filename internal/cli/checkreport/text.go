@@ -126,8 +126,11 @@ func printHTTP(w io.Writer, f *configcheck.File) {
 		login += ", on this machine only"
 	}
 	terminal.Fprintf(w, "    Serves %s %s:\n", strings.Join(urls, " and "), login)
-	terminal.Fprintln(w, "    Hopwire's console and API, /metrics, /api/jolokia, /admin/xml and, with"+
-		" --http-messages, /api/message.")
+	messages := "and, with --http-messages, /api/message."
+	if f.Config.Web.HasAPI {
+		messages = "and /api/message."
+	}
+	terminal.Fprintln(w, "    Hopwire's console and API, /metrics, /api/jolokia, /admin/xml "+messages)
 	terminal.Fprintln(w, "    A cookie keeps a topic's consumer there, as in ActiveMQ, only with"+
 		" --http-message-sessions.")
 	if files := f.Config.Web.Files; files != nil {

@@ -38,6 +38,8 @@ type Server struct {
 	Clients         Clients
 	Files           *FileServer // nil without one
 	PublicURL       string      // only Hopwire's own bean has one
+	// HasAPI means that the server has the web application /api, and so ActiveMQ's /api/message.
+	HasAPI bool
 	// Applications are the web applications other than /admin, /api and /fileserver.
 	Applications []Application
 }
@@ -274,7 +276,9 @@ func (r *reader) addObject(o object) {
 		r.demandsTLS = true
 	case "WebAppContext":
 		switch path := o.get("contextPath"); path {
-		case "/admin", "/api":
+		case "/admin":
+		case "/api":
+			r.HasAPI = true
 		case "/fileserver", "/fileserver/":
 			r.addFileServer(o)
 		default:
