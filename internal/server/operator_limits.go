@@ -24,6 +24,15 @@ import (
 // Operations implements operate.Subject.
 func (m controlSubject) Operations() (operate.Operations, error) { return guard.New(m, m), nil }
 
+// Status implements operate.Subject.
+func (m controlSubject) Status(ctx context.Context) (*manage.Status, error) {
+	s, err := m.Broker.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return guard.LimitStatus(ctx, m, s)
+}
+
 // AuthorizationMap implements guard.Broker.
 func (m controlSubject) AuthorizationMap() guard.Map {
 	if perms := m.identities.inForce.Load(); perms != nil {

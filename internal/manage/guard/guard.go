@@ -143,8 +143,9 @@ func (o *operator) seesAll(d message.Destination) bool {
 	hasHidden := func(member message.Destination) bool {
 		return slices.ContainsFunc(o.deadLetters.Sources(member), isHidden)
 	}
+	// Most users may read the advisory topics, whose texts are about the messages of others.
 	o.seen[d] = o.has(toRead, everything) ||
-		(o.has(toRead, d) && !slices.ContainsFunc(d.Split(), hasHidden))
+		(!d.IsAdvisory() && o.has(toRead, d) && !slices.ContainsFunc(d.Split(), hasHidden))
 	return o.seen[d]
 }
 

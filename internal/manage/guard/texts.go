@@ -5,6 +5,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 
 	"hopwire/internal/domain/message"
@@ -20,9 +21,19 @@ import (
 const withheld = "the details need the permission to read these messages"
 
 // quotingReasons are those whose texts may have a part of a message, even without quotation marks:
-// a consumer's exception, a property that is refused, or what a selector has matched.
+// a consumer's exception, a property that is refused, what a selector has matched, or a peer's
+// error with the id that an application has given its message.
 var quotingReasons = []message.Reason{message.Poisoned, message.CommandRefused, message.WrongTime,
-	message.IDReused, message.SelectorNoMatch}
+	message.IDReused, message.SelectorNoMatch, message.FrameTooBig, message.NotEncodable,
+	message.RemoteDenied}
+
+// plainFailures are the reasons of the failures whose details never have a part of a message. The
+// details of any other failure repeat an error, which may have a piece of a client's frame.
+var plainFailures = []message.Reason{message.LoginRefused, message.LoginUnavailable,
+	message.LoginThrottled, message.PasswordChanged, message.AddressDenied, message.LinkStolen,
+	message.SessionNotKept, message.ConnectionLimit, message.UserConnectionLimit,
+	message.ConnectionQuota, message.NotReloaded, message.SameName, message.DiscoveryFailed,
+	message.DiscoveryRefused, message.Returned, message.TempGone}
 
 // quotation matches a text that is written with %q, as each value from a message is. Advice such
 // as roamingClients="true" does not match.
@@ -60,7 +71,13 @@ func (o *operator) findings(all []operate.Finding) []operate.Finding {
 		if f.Part == operate.DestinationPart {
 			destination = f.Subject
 		}
-		if o.hides(destination, f.Reason, f.Text, f.Fix, f.Summary, f.Why) {
+		isPlain := f.Details == "" || slices.Contains(plainFailures, message.Reason(f.Reason))
+		hidesDetails := !isPlain && !o.seesAll(operate.ParseListed(destination))
+		if before, after, found := strings.Cut(f.Text, f.Details); hidesDetails && found {
+			f.Text = before + withheld + after
+			hidesDetails = false
+		}
+		if hidesDetails || o.hides(destination, f.Reason, f.Text, f.Fix, f.Summary, f.Why) {
 			f.Text, f.Fix = plainly(f.Reason)
 			f.Summary, f.Why, f.Commands = "", "", nil
 		}
@@ -105,12 +122,64 @@ func (o *operator) explanation(destination string, x *manage.Explanation) {
 	}
 	for i := range x.Rows {
 		r := &x.Rows[i]
-		r.Group = ""
+		r.Group, r.Example = "", "" // An AMQP client chooses the ids of its messages.
 		if o.hides(destination, r.Reason, r.Remark, r.Fix, r.Releases) {
 			r.Remark, r.Releases = withheld, message.Reason(r.Reason).Releases()
-			r.Fix, r.Selector, r.Example, r.Commands = "", "", "", nil
+			r.Fix, r.Selector, r.Commands = "", "", nil
 		}
 	}
+	if x.StoredOldest != nil {
+		x.StoredOldest.Example = ""
+	}
+	for i := range x.Ways {
+		if way := &x.Ways[i]; o.hides(destination, way.Reason, way.Text) {
+			way.Text, way.Advice = withheld, nil
+		}
+	}
+}
+
+// bridges returns a copy of a list without the errors that peers have given for hidden messages.
+func (o *operator) bridges(all manage.List[manage.Bridge]) manage.List[manage.Bridge] {
+	all = slices.Clone(all)
+	for i := range all {
+		b := &all[i]
+		b.Parked = slices.Clone(b.Parked)
+		for k := range b.Parked {
+			if p := &b.Parked[k]; !o.seesAll(operate.ParseListed(p.Destination)) {
+				p.Text = withheld
+			}
+		}
+	}
+	return all
+}
+
+// Overview implements operate.Queries.
+func (g guard) Overview(ctx context.Context) (*operate.Overview, error) {
+	v, err := g.Operations.Overview(ctx)
+	return limited(ctx, g, v, err, func(o *operator) *operate.Overview {
+		own := *v
+		own.Status.Bridges = o.bridges(v.Status.Bridges)
+		return &own
+	})
+}
+
+// PartialStatus implements operate.Queries.
+func (g guard) PartialStatus(ctx context.Context, q operate.StatusQuery) (*manage.Status, error) {
+	s, err := g.Operations.PartialStatus(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return LimitStatus(ctx, g.broker, s)
+}
+
+// LimitStatus returns a broker's status as the operator of a request may see it. The whole status
+// is no part of operate.Operations, because a slave has one too.
+func LimitStatus(ctx context.Context, b Broker, s *manage.Status) (*manage.Status, error) {
+	return limited(ctx, guard{broker: b}, s, nil, func(o *operator) *manage.Status {
+		own := *s
+		own.Bridges = o.bridges(s.Bridges)
+		return &own
+	})
 }
 
 // mayFind returns an error if a query names a message that may be hidden from the operator.
@@ -169,13 +238,14 @@ func (o *operator) event(e *operate.Event) {
 	for _, f := range e.Fields {
 		values[f.Name] = f.Value
 	}
+	if o.seesAll(operate.ParseListed(values["destination"])) {
+		return
+	}
+	mayQuote := eventlog.MayQuoteMessage(e)
 	e.Fields = slices.Clone(e.Fields) // the log keeps the original
 	for i, f := range e.Fields {
-		reason := values["reason"]
-		if eventlog.MayQuoteMessage(e, f.Name) {
-			reason = string(message.Poisoned)
-		}
-		if f.Name == "what" && o.hides(values["destination"], reason, f.Value) {
+		isQuotation := f.Name == "what" && o.hides(values["destination"], values["reason"], f.Value)
+		if (mayQuote && !eventlog.IsPlainField(f)) || isQuotation {
 			e.Fields[i].Value = withheld
 		}
 	}
@@ -188,11 +258,10 @@ func (g guard) History(ctx context.Context, q operate.HistoryQuery) (*operate.Hi
 		h.Incidents = slices.Clone(h.Incidents)
 		for i := range h.Incidents {
 			x := &h.Incidents[i]
-			reason := x.Reason
-			if x.Kind == operate.DeadLettered {
-				reason = string(message.Poisoned)
-			}
-			if o.hides(x.Destination, reason, x.Text) {
+			isAboutMessages := x.Destination != "" || x.Kind == operate.SendRefused ||
+				x.Kind == operate.ProducersBlocked
+			isHidden := isAboutMessages && x.Text != "" && !o.seesAll(operate.ParseListed(x.Destination))
+			if isHidden || o.hides(x.Destination, x.Reason, x.Text) {
 				x.Text = withheld
 			}
 		}

@@ -58,6 +58,8 @@ func TestAFindingQuotesOnlyTheMessagesThatItsReaderMayRead(t *testing.T) {
 			{Text: quoted}, {Fix: quoted}, {Summary: quoted}, {Why: quoted},
 			{Backlog: &operate.Cause{Text: quoted}},
 			{Reason: string(message.Poisoned), Text: "cannot parse " + team + "-secret"},
+			{Reason: string(message.Disconnected), Text: "a client was dropped: " + team + "-secret",
+				Details: team + "-secret"},
 			{Text: team + " has no consumer", Fix: `set roamingClients="true"`},
 		} {
 			f.Severity, f.Broker = manage.Warning, "a"
@@ -67,6 +69,9 @@ func TestAFindingQuotesOnlyTheMessagesThatItsReaderMayRead(t *testing.T) {
 	}
 	b.found.Add(operate.Finding{Severity: manage.Warning, Broker: "a", Part: "broker",
 		Reason: string(message.Poisoned), Text: "on several destinations, last blue-secret"})
+	b.found.Add(operate.Finding{Severity: manage.Warning, Broker: "a", Part: "clients",
+		Reason: string(message.Disconnected), Text: "3 times: Unknown STOMP action: blue-secret",
+		Details: "Unknown STOMP action: blue-secret"})
 	ops := New(b, b)
 	answers := func(ctx context.Context) (texts []string) {
 		for _, answer := range []any{must.Get(ops.Attention(ctx, operate.AttentionQuery{}))(t),
@@ -76,14 +81,28 @@ func TestAFindingQuotesOnlyTheMessagesThatItsReaderMayRead(t *testing.T) {
 		return texts
 	}
 	for _, text := range answers(manage.WithLimits(t.Context(), &manage.OperatorLimits{})) {
-		if strings.Contains(text, "blue-secret") || strings.Count(text, "red-secret") < 6 ||
+		if strings.Contains(text, "blue-secret") || strings.Count(text, "red-secret") < 7 ||
 			!strings.Contains(text, "blue has no consumer") {
 			t.Errorf("the operator gets %s", text)
 		}
 	}
 	for _, text := range answers(t.Context()) { // the operator's copy was its own
-		if strings.Count(text, "blue-secret") < 7 {
+		if strings.Count(text, "blue-secret") < 9 {
 			t.Errorf("an administrator gets %s", text)
 		}
+	}
+}
+
+func (redOnly) PartialStatus(context.Context, operate.StatusQuery) (*manage.Status, error) {
+	return &manage.Status{Bridges: manage.List[manage.Bridge]{{Parked: manage.List[manage.Parked]{
+		{Destination: "queue://red.orders", Text: "red-secret is invalid"},
+		{Destination: "queue://blue.orders", Text: "blue-secret is invalid"}}}}}, nil
+}
+
+func TestAPeersRefusalIsShownOnlyToAReaderOfItsDestination(t *testing.T) {
+	ctx := manage.WithLimits(t.Context(), &manage.OperatorLimits{})
+	s := must.Get(New(redOnly{}, redOnly{}).PartialStatus(ctx, operate.StatusQuery{}))(t)
+	if p := s.Bridges[0].Parked; p[0].Text != "red-secret is invalid" || p[1].Text != withheld {
+		t.Errorf("the operator gets %+v", p)
 	}
 }

@@ -109,6 +109,10 @@ type Finding struct {
 	// Withheld means that the messages of the topic do not reach a connected subscriber.
 	Withheld bool `json:"withheld,omitempty"`
 
+	// Details is the part of Text that names a failure's client and repeats its error. Only the
+	// findings of this broker have it.
+	Details string `json:"-"`
+
 	note string // ends Text, whatever the cause
 	// These are the lines that a check of the status adds to the Health, if any.
 	healthProblem, healthWarning string

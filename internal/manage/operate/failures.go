@@ -39,6 +39,7 @@ func (v FailureView) finding(x *inspect.Failing) Finding {
 		DeniesConsumer: x.DeniesConsumer, Abridged: !v.Details && x.Details != ""}
 	if v.Details {
 		f.Text = x.Sentence()
+		f.Details = x.Details
 	}
 	if !x.Dest.IsZero() {
 		f.Part = DestinationPart

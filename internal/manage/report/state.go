@@ -38,7 +38,8 @@ func (s *Source) findings(ctx context.Context) ([]byte, error) {
 	own := shared.Attention
 	own.Findings = slices.Clone(own.Findings)
 	for i := range own.Findings {
-		if f := &own.Findings[i]; f.Reason == string(message.Poisoned) {
+		switch f := &own.Findings[i]; message.Reason(f.Reason) {
+		case message.Poisoned, message.CommandRefused, message.Disconnected, message.HandshakeFailed:
 			f.Text, _, _ = strings.Cut(f.Text, ": ") // the rest quotes the log
 		}
 	}
@@ -78,7 +79,7 @@ func (s *Source) log(context.Context) ([]byte, error) {
 		at := time.UnixMilli(e.TimeMs).UTC().Format("2006-01-02T15:04:05.000Z")
 		fmt.Fprintf(&out, "%s %s %q", at, e.Level, e.Text)
 		for _, f := range e.Fields {
-			if eventlog.MayQuoteMessage(&e, f.Name) {
+			if eventlog.MayQuoteBody(&e) && !eventlog.IsPlainField(f) {
 				f.Value = leftOut
 			}
 			fmt.Fprintf(&out, " %s=%q", f.Name, f.Value)
