@@ -226,7 +226,9 @@ func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID,
 
 func (h *fakeLocal) TempBeyondTTL(network.Peer, message.Destination) {}
 
-func (h *fakeLocal) Temp(from network.Peer, info *message.DestinationInfo) error {
+func (*fakeLocal) WithholdsTemp(message.ConsumerID, message.Destination) bool { return false }
+
+func (h *fakeLocal) Temp(_ network.Peer, info *message.DestinationInfo, _ network.User) error {
 	h.note("temp %v op %d path %v", info.Destination, info.Op, info.BrokerPath)
 	return nil
 }

@@ -372,7 +372,7 @@ func TestBridgeIsLimitedToItsUsersPermissions(t *testing.T) {
 		t.Error(err)
 	}
 	refused(h.b.Temp(network.Peer{ID: "ID:p", As: net}, &message.DestinationInfo{
-		Destination: message.Destination{Kind: message.TempQueue, Name: "x:1"}}),
+		Destination: message.Destination{Kind: message.TempQueue, Name: "x:1"}}, ""),
 		netDenied+"create: temp-queue://x:1")
 }
 

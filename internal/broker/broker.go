@@ -156,7 +156,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 			HubLinks: o.HubLinks})
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies.Indexed(), Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
-		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps,
+		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps, HasLogins: o.Authenticator != nil,
 		OfflineTimeout: o.OfflineDurableTimeout, OfflineCheck: o.OfflineDurableCheck,
 		StoresQueuesFirst: o.StoresQueuesFirst, StoresTopicsFirst: o.StoresTopicsFirst,
 		MissingRereads: o.MissingRereads, StoreFilters: o.StoreFilters, MinIndexed: o.MinIndexed,

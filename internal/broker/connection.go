@@ -47,6 +47,7 @@ func (b *Broker) Connect(out Outbox, r Remote, startDuplex func(*message.BrokerI
 	b.rt.Counts.Connections++
 	c := &Connection{b: b, lastDelivered: message.LastDeliveredUnknown}
 	c.conn = conn.New(b.rt, out, r, c.close)
+	c.conn.Advisories = b.advisories
 	c.transactions = b.transactions.NewSet(c.conn, func(id message.SessionID) int {
 		return c.consumers.CountInSession(id)
 	})
@@ -311,13 +312,14 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 		if name.IsAdvisory() {
 			return nil // advisory topics always exist
 		}
+		if name.IsTemp() {
+			return dests.AddTemp(c.conn, name)
+		}
 		if !dests.Exists(name) {
 			if err := c.conn.Permissions.Check(access.Create, name); err != nil {
 				return err
 			}
-		}
-		if d := dests.Get(name); name.IsTemp() {
-			d.Own(c.conn)
+			dests.Create(name)
 		}
 		return nil
 	case message.RemoveDestination:

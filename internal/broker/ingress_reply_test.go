@@ -15,7 +15,7 @@ import (
 func (h *testBroker) advertiseTemp(op message.DestinationOp) {
 	h.t.Helper()
 	info := &message.DestinationInfo{Destination: tempQueue, Op: op}
-	if err := h.b.Temp(network.Peer{ID: "ID:a"}, info); err != nil {
+	if err := h.b.Temp(network.Peer{ID: "ID:a"}, info, ""); err != nil {
 		h.t.Fatal(err)
 	}
 	h.run()
@@ -280,7 +280,7 @@ func TestReplyToTempTopicWaitsOnceForSubscriber(t *testing.T) {
 		}
 		early := reply(1)
 		if err := h.b.Temp(network.Peer{ID: peer},
-			&message.DestinationInfo{Destination: topic}); err != nil {
+			&message.DestinationInfo{Destination: topic}, ""); err != nil {
 			t.Fatal(err)
 		}
 		if early || reply(2) {

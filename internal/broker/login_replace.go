@@ -58,8 +58,9 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 		cn.Info.ClientIP = cn.Remote.Address
 	}
 	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
-	// An administrator has nil, which permits everything.
-	if operator, isOperator := c.operatorOf(info); !isOperator || operator != nil {
+	operator, isOperator := c.operatorOf(info)
+	cn.IsAdministrator = isOperator && operator == nil
+	if !cn.IsAdministrator { // An administrator has nil, which permits everything.
 		cn.Permissions = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
 	}
 	b.conns.Add(cn)

@@ -246,7 +246,7 @@ func TestBridgeDemandCreatesRemoteTemp(t *testing.T) {
 func (h *testBroker) advertiseVia(op message.DestinationOp, path ...message.BrokerID) {
 	h.t.Helper()
 	info := &message.DestinationInfo{Destination: tempQueue, Op: op, BrokerPath: path}
-	if err := h.b.Temp(network.Peer{ID: path[len(path)-1]}, info); err != nil {
+	if err := h.b.Temp(network.Peer{ID: path[len(path)-1]}, info, ""); err != nil {
 		h.t.Fatal(err)
 	}
 	h.run()
@@ -395,7 +395,7 @@ func TestTempEchoedByActiveMQIsRemovedWithItsOwner(t *testing.T) {
 	for by, stays := range map[message.ConnectionID]bool{"ID:bridge": false, "ID:far-1": true} {
 		h := startWithRemoteTemp(t)
 		if err := h.b.Temp(network.Peer{ID: "ID:real"}, &message.DestinationInfo{
-			Destination: tempQueue, Op: message.AddDestination, Connection: by}); err != nil {
+			Destination: tempQueue, Op: message.AddDestination, Connection: by}, ""); err != nil {
 			t.Fatal(err)
 		}
 		h.advertiseTemp(message.RemoveDestination)
@@ -410,7 +410,7 @@ func TestManyRemoteTempsAreRemovedWithTheirPeer(t *testing.T) {
 	for n := range 10_000 {
 		if err := h.b.Temp(network.Peer{ID: "ID:p"}, &message.DestinationInfo{Op: message.AddDestination,
 			Destination: message.Destination{Kind: message.TempQueue, Name: fmt.Sprint("ID:c:", n)},
-			BrokerPath:  []message.BrokerID{"ID:p"}}); err != nil {
+			BrokerPath:  []message.BrokerID{"ID:p"}}, ""); err != nil {
 			t.Fatal(err)
 		}
 	}

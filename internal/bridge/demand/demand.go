@@ -51,6 +51,8 @@ type Demand struct {
 	Alone   bool             // it is not a conduit: no other consumer may join
 	Durable bool
 	Renewed bool // it replaces a demand that was subscribed
+	// Creator is the user who has created a temporary Dest, if a member's advisory has named one.
+	Creator network.User
 
 	// Overlaps marks a topic demand that has topic names in common with another.
 	Overlaps bool
@@ -126,7 +128,7 @@ func (d *Demand) join(m Member, parsed map[string]selectorset.Selector) {
 // demand is a route. The caller sets Since, which belongs to the subscription.
 func (d *Demand) Describe(routed bool) network.RemoteDemand {
 	remote := network.RemoteDemand{Selectors: d.advertisedSelectors(), Routed: routed,
-		OwnVirtual: routed && d.OwnVirtual()}
+		OwnVirtual: routed && d.OwnVirtual(), Creator: d.Creator}
 	if d.Dest.IsTopic() {
 		return remote
 	}

@@ -255,6 +255,9 @@ func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.RemoteDemand,
 		t.MarkChanged(e)
 	}
 	d := e.base()
+	if dest == c.Destination { // The advisory of a composite names no creator for its members.
+		d.Creator = cmp.Or(d.Creator, remote.Creator)
+	}
 	if c.Retroactive && !d.State.Subscribed() && !d.Renewed {
 		d.RetainedOnly = c.RetainedOnly && (d.RetainedOnly || !d.Retroactive)
 		d.Retroactive = true
@@ -461,7 +464,7 @@ func (t *Table[E]) HasDurableFor(topic message.Destination) bool {
 func (t *Table[E]) Renew(old E) E {
 	d := old.base()
 	e := t.Insert(Demand{Dest: d.Dest, Origin: d.Origin, Alone: d.Alone, Durable: d.Durable,
-		memberSet: d.memberSet, Selectors: d.Selectors, Renewed: true})
+		memberSet: d.memberSet, Selectors: d.Selectors, Renewed: true, Creator: d.Creator})
 	d.memberSet, d.Selectors = memberSet{}, selectorset.Set{}
 	for _, m := range e.base().Members {
 		for i, x := range t.byConsumer[m.ID] {

@@ -188,7 +188,7 @@ func (s *Session) onDestinationInfo(c *message.DestinationInfo, m *message.Messa
 		// The peer learned of this destination through us, so it is not the peer's own, whatever the peer
 		// advertised before.
 		_ = s.group.local.Temp(s.peerIdentity(), &message.DestinationInfo{Destination: c.Destination,
-			Op: message.RemoveDestination})
+			Op: message.RemoveDestination}, network.UnknownUser)
 	}
 	switch {
 	case !s.follows(c.Destination):
@@ -209,7 +209,7 @@ func (s *Session) onDestinationInfo(c *message.DestinationInfo, m *message.Messa
 	info.BrokerPath = message.AppendPath(c.BrokerPath, s.peer.ID)
 	var err error
 	if isTemp {
-		err = s.group.local.Temp(s.peerIdentity(), &info)
+		err = s.group.local.Temp(s.peerIdentity(), &info, s.remoteDemandOf(m).Creator)
 	} else {
 		inactive, _ := m.Property(network.InactiveProperty)
 		err = s.group.local.Mirror(s.peerIdentity(), &info, inactive == true)

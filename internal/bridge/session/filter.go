@@ -93,6 +93,9 @@ func (d *demandSub) decideAlone(c network.Candidate) message.Decision {
 			return never(r, topic)
 		}
 	}
+	if dest.IsTemp() && d.session.group.local.WithholdsTemp(d.id, dest) {
+		return never(message.AccessDenied, topic)
+	}
 	// Permanent refusals come first, so that a retry is scheduled only where it can succeed.
 	visits, r := d.checkLoopAndTTL(c, topic)
 	if r != "" {

@@ -85,8 +85,11 @@ type Local interface {
 	// Distance returns the fewest hops in which the network's connectors, as far as they are known,
 	// let a message with a broker path reach a broker. ok is false if they do not.
 	Distance(path []message.BrokerID, d message.Destination, to message.BrokerID) (hops int, ok bool)
-	// Temp creates or removes a remote temp destination.
-	Temp(from network.Peer, info *message.DestinationInfo) error
+	// Temp creates or removes a remote temp destination. creator is the user that the peer names.
+	Temp(from network.Peer, info *message.DestinationInfo, creator network.User) error
+	// WithholdsTemp reports whether a subscription must not have the messages of a temp destination,
+	// because they are not for its peer. The broker offers them again when that may have changed.
+	WithholdsTemp(id message.ConsumerID, name message.Destination) bool
 	// TempBeyondTTL says that the peer has advertised a temp destination whose owner is further away
 	// than the consumerTTL allows.
 	TempBeyondTTL(from network.Peer, name message.Destination)

@@ -200,7 +200,7 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 		RemoteDemand: d.described, SeveralQueues: d.severalQueues(),
 		Hopwire: s.hello.HopwireLevel > 0, ForwardAhead: s.opts.ForwardAhead, Renewed: d.Renewed,
 		As: s.principal, Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun(),
-		Decreased: s.opts.DecreaseNetworkConsumerPriority}
+		Decreased: s.opts.DecreaseNetworkConsumerPriority, HasLoggedIn: s.accepted}
 	// Both halves of a duplex bridge have the same TTL.
 	sub.OneHop = d.Dest.IsAdvisory() && !sub.Static && sub.Hopwire && !s.table.Routed &&
 		s.opts.ConsumerTTL == 1

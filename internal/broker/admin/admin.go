@@ -69,7 +69,7 @@ func (a *Admin) Create(name message.Destination, by string, done func(error)) {
 	case a.dests.Exists(name):
 		a.journal.WhenDurable(func() { done(nil) })
 	default:
-		a.dests.Create(name, nil)
+		a.dests.Create(name)
 		a.logWhenDurable(event.Event{Dest: name, By: by, Text: "created"}, func() { done(nil) })
 	}
 }

@@ -55,7 +55,7 @@ func typedSuffix(d message.Destination) string {
 
 func originalProperties(t dest.Target) []message.Property {
 	return []message.Property{
-		{Name: "orignalMessageId", Value: t.Message.ID.String()},
+		{Name: originalIDProperty, Value: t.Message.ID.String()},
 		{Name: "orignalDestination", Value: t.Dest.Name.String()},
 	}
 }

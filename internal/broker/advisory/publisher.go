@@ -67,6 +67,8 @@ type Publisher struct {
 	subs      subscribers
 	demand    demand
 	mirrored  message.DestinationInfo // set during Mirror
+
+	lastWithCreator struct{ plain, named *message.Message } // see withCreator
 }
 
 // New creates a publisher. It does nothing until Listen is called.
@@ -177,28 +179,34 @@ func (p *Publisher) toConsumer(c *consumer.Consumer, m *message.Message) {
 	if x := c.Conn(); x.IsBridge && !x.Peer.Hopwire {
 		m = p.forActiveMQ(m)
 	} else if x.IsBridge {
+		m = p.withCreator(m)
 		p.countFor(x.Peer.ID)
 	}
-	if m != nil {
-		c.PublishAdvisory(m.Destination, m)
+	if m != nil { // The consumer's selector must not see what is hidden either.
+		c.PublishAdvisory(m.Destination, p.ScreenForClient(c.Conn(), m))
 	}
 }
 
 func (p *Publisher) toBridge(b Bridge, m *message.Message) {
-	if !b.Subscription().Hopwire {
+	if b.Subscription().Hopwire {
+		m = p.withCreator(m)
+	} else {
 		m = p.forActiveMQ(m)
 	}
 	p.countFor(b.Subscription().Peer)
 	if m != nil {
-		b.PublishAdvisory(m)
+		b.PublishAdvisory(p.ScreenForBridge(b.Subscription(), m))
 	}
 }
+
+// advisoryType is the JMSType of an advisory.
+const advisoryType = "Advisory"
 
 func (p *Publisher) newMessage(topic message.Destination, data message.Command,
 	props []message.Property) *message.Message {
 	rt, id := p.rt, p.rt.NewMessageID()
 	m := &message.Message{Body: message.PlainBody, ID: id, Producer: id.Producer, Destination: topic,
-		Type: "Advisory", BrokerInTime: rt.Wall(), Data: data}
+		Type: advisoryType, BrokerInTime: rt.Wall(), Data: data}
 	all := append([]message.Property{
 		{Name: "originBrokerId", Value: string(rt.ID)},
 		{Name: "originBrokerName", Value: rt.Name},
@@ -219,6 +227,9 @@ func (p *Publisher) forwardToComposite(name string, data message.Command,
 		return
 	}
 	m := p.newMessage(dest.AdvisoryTopic(name), data, props)
+	if subject, is := data.(*message.Message); is && p.cfg.Guarded {
+		hideOwnID(m, subject) // Selectors and operators see the properties of a queue's messages.
+	}
 	p.rt.Soon(func() { // the operation that caused the advisory is still in progress
 		feeds := func(c virtual.Target) bool { return p.dests.Feeds(c, m) }
 		for _, c := range p.dests.Virtual().Resolve(m, []virtual.Target{{To: m.Destination}}, feeds) {

@@ -80,6 +80,11 @@ type LoginGate interface {
 	Trust()
 }
 
+// Screener removes from an advisory what a connection may not see. Package advisory implements it.
+type Screener interface {
+	ScreenForClient(c *Conn, m *message.Message) *message.Message
+}
+
 // Protocol is the wire protocol of a connection. Its values appear in JSON and in the log.
 type Protocol string
 
@@ -132,14 +137,17 @@ func (r Remote) Host() string {
 // Conn is one connection. Package broker sets its exported fields, and package peering those of a
 // bridge.
 type Conn struct {
-	Out    Outbox
-	Remote Remote
+	Out        Outbox
+	Remote     Remote
+	Advisories Screener
 
 	ID          message.ConnectionID
 	ClientID    string
 	Info        *message.ConnectionInfo // without the password
 	Principal   message.Principal
 	Permissions *access.Permissions
+	// IsAdministrator means that the connection acts for an administrator of a management port.
+	IsAdministrator bool
 	// YieldsClientID means that the client closed the connection during its login, and may have a
 	// newer connection. ClientID is then the connection's id, and not the one that the client gave.
 	YieldsClientID bool
@@ -212,6 +220,9 @@ func (c *Conn) Deliver(to message.ConsumerID, d message.Destination, m *message.
 	if m.Extra != nil && network.HasFedQueues(m) { // do not reveal the names of other users' queues
 		m = m.Clone()
 		network.ClearFedQueues(m)
+	}
+	if m.Data != nil && !m.Destination.IsAdvisory() { // a composite has copied an advisory
+		m = c.Advisories.ScreenForClient(c, m)
 	}
 	c.Out.Deliver(to, d, m, redelivery)
 }

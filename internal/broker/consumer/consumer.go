@@ -232,7 +232,7 @@ func (c *Consumer) unfileWildcards() {
 func (c *Consumer) wildcardMatches(name message.Destination) bool {
 	for _, m := range c.members {
 		if m.IsPattern() && !m.IsAdvisory() && c.m.dests.WildcardMatches(m, name) {
-			return c.conn.Permissions.MayReceive(name) && !c.m.dests.Steals(c.conn, name)
+			return c.conn.Permissions.MayReceive(name) && !c.m.dests.Steals(c.conn, name, dest.ByWildcard)
 		}
 	}
 	return false

@@ -100,6 +100,7 @@ func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, rejectDurab
 		queues: dest.NewAttachment[queueState](dests)}
 	m.reads.m = m
 	dests.Events.Created.Add(m.destinationCreated)
+	dests.Events.CreatorLearned.Add(m.creatorLearned)
 	dests.Events.Removed.Add(m.destinationRemoved)
 	dests.Events.DispatchEnded.Add(m.dispatchEnded)
 	return m
@@ -129,10 +130,29 @@ func (m *Manager) UpdateScopes(of *conn.Conn) {
 }
 
 func (m *Manager) destinationCreated(d *dest.Destination) {
-	for _, c := range m.waiting[d.Name] {
-		c.attach(d)
-	}
+	waiting := m.waiting[d.Name]
 	delete(m.waiting, d.Name)
+	for _, c := range waiting {
+		if m.dests.Steals(c.conn, d.Name, dest.ByName) {
+			m.waiting[d.Name] = append(m.waiting[d.Name], c)
+		} else {
+			c.attach(d)
+		}
+	}
+	m.attachWildcards(d)
+}
+
+// creatorLearned leaves a temporary destination with the consumers of its creator's user.
+func (m *Manager) creatorLearned(d *dest.Destination) {
+	for _, c := range slices.Clone(d.Consumers) {
+		if m.dests.Steals(c.Conn(), d.Name, dest.ByName) {
+			c.Detach(d)
+		}
+	}
+	m.attachWildcards(d)
+}
+
+func (m *Manager) attachWildcards(d *dest.Destination) {
 	for _, c := range nameindex.Overlapping(&m.wildcards, d.Name) {
 		if c.wildcardMatches(d.Name) {
 			c.attach(d)

@@ -13,7 +13,8 @@ func (s *Set) SendRetained(cmd *message.SendRetained) {
 		return
 	}
 	s.m.dests.EachRetained(cmd.Topic, s.conn.Permissions, func(t dest.Target) {
-		if s.conn.Permissions.MayReceive(t.Dest.Name) {
+		name := t.Dest.Name
+		if s.conn.Permissions.MayReceive(name) && !s.m.dests.Steals(s.conn, name, dest.ByWildcard) {
 			c.GiveRetained(t)
 		}
 	})

@@ -210,7 +210,7 @@ func (c *Consumer) createDestinations() error {
 		if err := dests.CheckUse(c.conn, m); err != nil {
 			return err
 		}
-		if dests.Steals(c.conn, m) {
+		if dests.Steals(c.conn, m, dest.ByName) {
 			return errForeignTemp(m)
 		}
 		named = append(named, m)
@@ -224,7 +224,7 @@ func (c *Consumer) createDestinations() error {
 }
 
 func errForeignTemp(name message.Destination) error {
-	return message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
+	return message.Errorf(message.InvalidDestination, "%s belongs to another connection or user,"+
 		" and its policy does not set allowTempDestinationStealing", name)
 }
 

@@ -199,6 +199,8 @@ type Events struct {
 	Created, Removed core.Listeners[*Destination]
 	// OwnerChanged is notified when the path to the owner of a temporary destination changes.
 	OwnerChanged core.Listeners[*Destination]
+	// CreatorLearned is notified when the creator of an existing temporary destination becomes known.
+	CreatorLearned core.Listeners[*Destination]
 	// OwnerLeaving is notified before a temporary destination ends with its connection. It stays if a
 	// listener sets a path to its owner.
 	OwnerLeaving core.Listeners[*Destination]

@@ -36,6 +36,8 @@ type Config struct {
 	TempLimitBytes int64
 	// GuardTemps lets only the owner of a temporary destination consume from it.
 	GuardTemps bool
+	// HasLogins lets only the user who has created a temporary destination consume from it.
+	HasLogins bool
 	// A durable subscription that has been offline for OfflineTimeout is removed by a check that runs
 	// every OfflineCheck. Both must be positive for that.
 	OfflineTimeout, OfflineCheck time.Duration
@@ -112,7 +114,7 @@ func New(rt *core.Runtime, j *journal.Journal, c Config) *Registry {
 		byName:   map[message.Destination]*Destination{},
 		durables: newDurables(),
 		virtual:  virtualState{table: virtual.New(c.Virtual)},
-		temps:    temps{owned: map[*conn.Conn][]*Destination{}},
+		temps:    temps{owned: map[*conn.Conn][]*Destination{}, creators: newCreators()},
 		eviction: newEviction(c.MemoryLimitBytes, c.ResidentBytes),
 
 		sharedQuotas: map[*policy.StoreFilter]*Quota{},
@@ -237,7 +239,7 @@ func (r *Registry) Get(name message.Destination) *Destination {
 	if d := r.Find(name); d != nil {
 		return d
 	}
-	return r.Create(name, nil)
+	return r.Create(name)
 }
 
 // Use is Get on behalf of a connection, which must be allowed to create the destination.
@@ -245,12 +247,12 @@ func (r *Registry) Use(c *conn.Conn, name message.Destination) (*Destination, er
 	if err := r.CheckUse(c, name); err != nil {
 		return nil, err
 	}
-	isNew := !r.Exists(name)
-	d := r.Get(name)
-	if isNew && name.IsTemp() {
-		d.Own(c)
+	if name.IsTemp() && !r.Exists(name) {
+		if err := r.AddTemp(c, name); err != nil {
+			return nil, err
+		}
 	}
-	return d, nil
+	return r.Get(name), nil
 }
 
 // CheckUse returns the error that Use would return.
@@ -264,17 +266,31 @@ func (r *Registry) CheckUse(c *conn.Conn, name message.Destination) error {
 	return c.Permissions.Check(access.Create, name)
 }
 
-// Create creates a destination that does not exist. ownerPath is set for a remote temporary
-// destination; see Ownership.
-func (r *Registry) Create(name message.Destination, ownerPath []message.BrokerID) *Destination {
+// Create creates a destination that does not exist.
+func (r *Registry) Create(name message.Destination) *Destination {
+	return r.create(name, Ownership{})
+}
+
+// CreateTemp creates a temporary destination that does not exist. route is set for a remote one.
+// creator counts only if the user of the connection in the name is not known already.
+func (r *Registry) CreateTemp(name message.Destination, creator network.User,
+	route OwnerRoute) *Destination {
+	return r.create(name, Ownership{OwnerRoute: route, Creator: creator})
+}
+
+func (r *Registry) create(name message.Destination, o Ownership) *Destination {
+	if name.IsTemp() {
+		o.Creator = cmp.Or(r.CreatorOf(name), o.Creator)
+	}
 	d := r.register(name, r.journal.NewID())
-	d.SetOwnerPath(ownerPath)
+	d.Temp.Creator = o.Creator
+	d.SetOwnerRoute(o.OwnerRoute)
 	if name.Kind == message.Queue && r.rt.Persistent {
 		r.journal.Touch(&d.State)
 	}
 	r.Events.Created.Notify(d)
 	r.rt.Emit(event.Event{Kind: event.DestinationAdded, Dest: name})
-	d.Temp.AwaitsSubscriber = name.Kind == message.TempTopic && len(ownerPath) > 0 &&
+	d.Temp.AwaitsSubscriber = name.Kind == message.TempTopic && len(o.Path) > 0 &&
 		len(d.Bridges) == 0
 	if name.IsTemp() && !d.Temp.AwaitsSubscriber {
 		r.hooks.Flow.TempReady(name)

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // FailoverTime is how long a temporary queue in a network outlives the lost connection of a
@@ -19,8 +20,13 @@ const FailoverTime = 10 * time.Second
 type Ownership struct {
 	Owner *conn.Conn
 	Peer  message.BrokerID
-	Path  []message.BrokerID // from the owner's broker to Peer
+	OwnerRoute
+	// Creator is the user who has created the destination. It is unknown if the owner's broker has no
+	// logins or does not tell, as ActiveMQ does not. Once it is known, it never changes.
+	Creator network.User
 
+	// WasWithheld is set when a bridge was refused a message that is not for its peer.
+	WasWithheld bool
 	// Unconfirmed is set while Peer has not advertised the destination over its current link.
 	Unconfirmed bool
 	// Routed is set if a route to its consumer has existed since the last sweep.
@@ -43,8 +49,16 @@ type Ownership struct {
 	Generation uint64
 }
 
+// OwnerRoute says how the owner of a remote temporary destination is reached.
+type OwnerRoute struct {
+	Path []message.BrokerID // from the owner's broker to Ownership.Peer
+	// PeerLogin is the user as which that peer has logged in, or unknown on a dialled link.
+	PeerLogin network.User
+}
+
 type temps struct {
 	owned      map[*conn.Conn][]*Destination
+	creators   lists.Recent[message.ConnectionID, network.User] // see RememberCreator
 	generation uint64
 }
 
@@ -82,35 +96,16 @@ func (r *Registry) dropUnreachable(name message.Destination, m *message.Message)
 		Count: 1})
 }
 
-// Steals reports whether a connection must not consume from a temporary destination because the
-// destination belongs to another connection.
-func (r *Registry) Steals(c *conn.Conn, name message.Destination) bool {
-	if !r.cfg.GuardTemps || !name.IsTemp() || c.IsBridge {
-		return false
-	}
-	d := r.Find(name)
-	return d != nil && d.IsPrivateFrom(c)
-}
-
-// IsPrivateFrom reports whether d is the temporary destination of another connection than c, and
-// its policy does not open it to others. c may be nil.
-func (d *Destination) IsPrivateFrom(c *conn.Conn) bool {
-	if !d.Name.IsTemp() || d.Policy.AllowTempDestinationStealing {
-		return false
-	}
-	return c == nil || (d.Temp.Owner != c && d.Name.TempOwner() != c.ID)
-}
-
-// SetOwnerPath records through which brokers the owner is reached. nil means through none.
-func (d *Destination) SetOwnerPath(path []message.BrokerID) {
+// SetOwnerRoute records how the owner is reached. The zero value means through no peer.
+func (d *Destination) SetOwnerRoute(route OwnerRoute) {
 	t := &d.Temp
-	t.Path = path
+	t.OwnerRoute = route
 	t.Peer = ""
 	t.Unconfirmed = false
 	t.Withdrawn = false
 	t.CreatedBySend = false
-	if len(path) > 0 {
-		t.Peer = path[len(path)-1]
+	if n := len(route.Path); n > 0 {
+		t.Peer = route.Path[n-1]
 	}
 }
 
@@ -119,16 +114,21 @@ func (d *Destination) SetOwnerPath(path []message.BrokerID) {
 func (d *Destination) Own(c *conn.Conn) {
 	t := &d.Temp
 	wasRemote := t.Peer != ""
-	switch named := d.Name.TempOwner() == c.ID; {
+	named := d.Name.TempOwner() == c.ID
+	switch {
 	case t.Owner == c, !named && (t.Owner != nil || t.Peer != ""):
 		return
 	case t.Owner != nil:
 		d.leaveOwner()
 	case t.Unconfirmed:
-		d.SetOwnerPath(nil)
+		d.SetOwnerRoute(OwnerRoute{})
 	}
 	t.Owner, t.CreatedBySend = c, false
 	d.r.temps.owned[c] = append(d.r.temps.owned[c], d)
+	if named {
+		d.LearnCreator(d.r.userOf(c))
+		d.RememberCreator()
+	}
 	if wasRemote { // other brokers still believe that the owner is on its last broker
 		d.r.Events.OwnerChanged.Notify(d)
 	}

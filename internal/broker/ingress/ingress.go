@@ -84,7 +84,9 @@ type Peering interface {
 	// their links have ended or are silent.
 	AfterAdvisories(peer message.BrokerID, done func())
 	// RemoteTemp returns a peer's temporary destination and creates its stand-in if necessary.
-	RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination
+	RemoteTemp(name message.Destination, peer network.Peer) *dest.Destination
+	// NoteRequest is called for a peer's message with a temporary ReplyTo that a reply may create.
+	NoteRequest(replyTo message.Destination, from message.BrokerID)
 	// TrustsLogin reports whether a peer that has logged in with these permissions is known to be a
 	// broker, or could do no more harm as one than as a client.
 	TrustsLogin(permissions *access.Permissions) bool

@@ -65,6 +65,9 @@ func (in *Ingress) expectReply(to message.Destination, path []message.BrokerID) 
 	if !to.IsTemp() || in.conns.ByID(to.TempOwner()) != nil {
 		return
 	}
+	if in.cfg.CreateTemps && len(path) > 0 {
+		in.peering.NoteRequest(to, path[len(path)-1])
+	}
 	d := in.dests.Find(to)
 	if d == nil && len(path) > 0 {
 		r.unknownPeer = path[len(path)-1]
@@ -265,9 +268,7 @@ func (in *Ingress) createTemps(c *conn.Conn, to message.Destination) {
 			(in.expectedFor(name) == 0 || in.peering.ForwardsStatically(name)) &&
 			c.Permissions.Check(access.Send, name) == nil &&
 			c.Permissions.Check(access.Create, name) == nil {
-			d := in.dests.Get(name)
-			d.Own(c)
-			d.Temp.CreatedBySend = name.TempOwner() != c.ID
+			in.dests.CreateTempForSend(c, name)
 		}
 	}
 }
@@ -278,6 +279,6 @@ func (in *Ingress) createRelayTemp(s *Send) {
 	to := s.Name
 	if in.cfg.CreateTemps && to.IsTemp() && !to.IsComposite() && dest.CheckName(to) == nil &&
 		in.peering.ForwardsStatically(to) && s.permissions().Check(access.Create, to) == nil {
-		in.peering.RemoteTemp(to, s.Peer.ID).Temp.CreatedBySend = true
+		in.peering.RemoteTemp(to, *s.Peer).Temp.CreatedBySend = true
 	}
 }

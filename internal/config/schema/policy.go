@@ -374,8 +374,8 @@ var policyAttributes = []Attribute{
 	missing("advancedMessageStatisticsEnabled", Bool, "false", differs("a destination does not "+
 		"report the id, client and times of its latest message", "use hopwire trace")).since(600),
 	attr("allowTempDestinationStealing", Bool, "false", Supported, "other connections may consume "+
-		"from a temporary destination. With --compat=5 they always may. Watchers always "+
-		"need it").since(518),
+		"from a temporary destination. With --compat=5, those of its creator's user always may. "+
+		"Watchers always need it").since(518),
 }
 
 var policyProperties = []Property{

@@ -78,6 +78,9 @@ type RemoteDemand struct {
 	Prefetch int
 	// Paths lead to the consumers if Routed is false. A network durable stores them in its metadata.
 	Paths Paths
+	// Creator is the user who has created the consumers' temporary destination. Properties leaves it
+	// out, because only Hopwire peers may learn it.
+	Creator User
 }
 
 // Properties returns the advisory properties that encode the value.
@@ -125,6 +128,7 @@ func RemoteDemandOf(advisory *message.Message) RemoteDemand {
 		OwnVirtual: property[bool](advisory, ownVirtualProperty),
 		Routed:     property[bool](advisory, routedProperty),
 		Paths:      Paths(property[[]byte](advisory, pathsProperty)),
+		Creator:    CreatorOf(advisory),
 	}
 }
 

@@ -29,6 +29,8 @@ type Subscription struct {
 	SeveralQueues bool
 	// As is the local user whose permissions limit the deliveries; nil means no limit.
 	As *message.Principal
+	// HasLoggedIn means that the peer has opened a duplex bridge, with As as its login.
+	HasLoggedIn bool
 	// Durable, if not nil, makes this the consumer of the network durable that Info names, and
 	// supplies its metadata.
 	Durable *DurableMetadata

@@ -18,6 +18,7 @@ func (s *Script) ask(l line, n *sim.Node) error {
 	count := l.amount("n", 1, maxMessages)
 	x := &client{c: s.w.Client(l.as())}
 	s.clients[l.as()] = x
+	logIn(x.c, l)
 	if !x.c.Connect(n) {
 		return fmt.Errorf("broker %s is down", l.word(0))
 	}

@@ -166,6 +166,7 @@ func (s *Script) watch(l line) error {
 		return err
 	}
 	shown := strings.FieldsFunc(l.option("show", ""), func(r rune) bool { return r == ',' })
+	isInner := l.has("inner") // The fields are those of the message that an advisory contains.
 	c.Consume(sim.ConsumerSpec{From: destination(l.word(1)), Handle: func(m *message.Message) {
 		what := s.named([]message.MessageID{m.ID})
 		if m.Data != nil {
@@ -173,6 +174,9 @@ func (s *Script) watch(l line) error {
 		}
 		words := []string{what, strings.TrimPrefix(m.Destination.String(),
 			"topic://"+message.AdvisoryPrefix)}
+		if subject, isNested := m.Data.(*message.Message); isNested && isInner {
+			m = subject
+		}
 		for _, name := range shown {
 			words = append(words, fmt.Sprint(name, "=", message.View{Message: m}.Field(name)))
 		}

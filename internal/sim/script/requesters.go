@@ -29,6 +29,7 @@ func (s *Script) request(l line) error {
 		}
 		r.brokers = append(r.brokers, n)
 	}
+	logIn(r.c, l)
 	to := destination(l.word(1))
 	left := l.amount("n", 1, maxMessages)
 	every := l.time("every", 100*time.Millisecond)

@@ -147,8 +147,15 @@ func (p *Peering) HasPeers() bool { return p.temps.HasPeers() }
 func (p *Peering) TempPeerCount() int { return p.temps.PeerCount() }
 
 // Temp implements bridge.Local.
-func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
-	return p.temps.OnAdvisory(from, info)
+func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo,
+	creator network.User) error {
+	return p.temps.OnAdvisory(from, info, creator)
+}
+
+// WithholdsTemp implements bridge.Local.
+func (p *Peering) WithholdsTemp(id message.ConsumerID, name message.Destination) bool {
+	n, d := p.subs.byID[id], p.dests.Find(name)
+	return n != nil && d != nil && p.temps.Withholds(d, n.sub)
 }
 
 // TempBeyondTTL implements bridge.Local.
@@ -157,8 +164,13 @@ func (p *Peering) TempBeyondTTL(from network.Peer, name message.Destination) {
 }
 
 // RemoteTemp implements ingress.Peering.
-func (h Hooks) RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination {
+func (h Hooks) RemoteTemp(name message.Destination, peer network.Peer) *dest.Destination {
 	return h.p.temps.StandIn(name, peer)
+}
+
+// NoteRequest implements ingress.Peering.
+func (h Hooks) NoteRequest(replyTo message.Destination, from message.BrokerID) {
+	h.p.temps.NoteRequest(replyTo, from)
 }
 
 // TopicRouter returns the router that topics call.

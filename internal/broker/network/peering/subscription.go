@@ -243,6 +243,9 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		p.dests.CacheSelectors(n.sub.Info, demand.Selectors)
 	}
 	n.sub.RemoteDemand = demand
+	if demand.Creator != old.Creator {
+		p.temps.OnCreator(n.sub)
+	}
 	for _, c := range n.cursors {
 		ledToOwners := c.Ungrouped
 		n.applyDemand(c)
@@ -267,6 +270,7 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 	if !p.channels.RelaysRoutes() { // This broker has one peer, which has no use for new paths.
 		old.Paths = demand.Paths
 	}
+	old.Creator = demand.Creator // Peers learn it from the stand-in, and not from this subscription.
 	if demand != old {
 		p.advisories.DemandChanged(n.sub.Info, demand)
 	}

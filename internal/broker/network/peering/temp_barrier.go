@@ -30,6 +30,9 @@ type barrier struct {
 // forward passes a delivery to the bridge, unless it or an earlier delivery must wait until
 // ActiveMQ knows the consumer of its JMSReplyTo.
 func (n *subscription) forward(x network.Delivery) {
+	if x.Message.Data != nil && !x.Message.Destination.IsAdvisory() { // an advisory in a queue
+		x.Message = n.p.advisories.ScreenForBridge(n.sub, x.Message)
+	}
 	if len(n.delayed) > 0 || x.Message.ReplyTo.IsTemp() && n.awaitBarrier(x.Message.ReplyTo) {
 		n.delayed = append(n.delayed, x)
 		return

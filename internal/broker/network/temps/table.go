@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/domain/message"
@@ -48,6 +49,8 @@ type Table struct {
 
 	byPeer  map[message.BrokerID]*tempPeer
 	checked map[*conn.Conn]bool // the owners whose answer CheckOwner awaits
+
+	requesters lists.Recent[requester, struct{}] // see NoteRequest
 }
 
 // New returns a Table that listens for local owners that leave.
@@ -61,6 +64,8 @@ func New(d Deps) *Table {
 		channels: d.Channels,
 		byPeer:   map[message.BrokerID]*tempPeer{},
 		checked:  map[*conn.Conn]bool{},
+
+		requesters: lists.Recent[requester, struct{}]{Size: rememberedRequesters},
 	}
 	d.Dests.Events.OwnerLeaving.Add(t.followLeavingOwner)
 	return t
@@ -97,9 +102,10 @@ func (t *Table) LinkChanged(e network.Event) {
 		switch {
 		case d.Temp.Peer != id:
 		case d.Temp.Owner != nil:
-			d.SetOwnerPath(nil) // a new link will advertise it again
+			d.SetOwnerRoute(dest.OwnerRoute{}) // a new link will advertise it again
 		default:
 			d.Temp.Unconfirmed = true
+			offerWithheld(d)
 			t.scheduleSweep(id, tp)
 		}
 	}
@@ -151,7 +157,8 @@ func (t *Table) sweepTemps(id message.BrokerID, tp *tempPeer) {
 
 // OnAdvisory applies a peer's news that a temporary destination was created or removed. It fails
 // for any other destination, and if the bridge may not create it.
-func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo) error {
+func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo,
+	creator network.User) error {
 	name := info.Destination
 	if !name.IsTemp() {
 		return message.Errorf(message.InvalidDestination, "%s is not a temporary destination", name)
@@ -161,6 +168,9 @@ func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo) err
 		if d != nil && d.Temp.Peer != from.ID {
 			return nil
 		}
+		if d != nil && d.Temp.Owner == nil && !t.mayClaim(peerOf(from), d) {
+			return nil
+		}
 		if d == nil && message.Visited(info.BrokerPath, t.rt.ID) { // this broker's own removal
 			return nil
 		}
@@ -168,8 +178,8 @@ func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo) err
 		switch {
 		case d == nil:
 		case d.Temp.Owner != nil: // its owner has failed over to this broker
-			d.SetOwnerPath(nil)
-		case t.followConsumer(d, from.ID):
+			d.SetOwnerRoute(dest.OwnerRoute{})
+		case t.followConsumer(d, from.ID, true):
 			// Another path to the same broker is not advertised. In a loop that advisory would come back,
 			// count as a removal, and cause the next one without end.
 			if !d.Temp.Withdrawn {
@@ -190,7 +200,7 @@ func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo) err
 		path = message.AppendPath(path, from.ID)
 	}
 	if !t.isEcho(from, info, len(path)) {
-		t.tempAdvertised(name, path)
+		t.tempAdvertised(name, peerOf(from), path, creator)
 	}
 	return nil
 }
@@ -208,8 +218,10 @@ func (t *Table) OnDistantOwner(peer message.BrokerID, name message.Destination) 
 
 // followConsumer keeps a temporary destination that a peer, or its local owner, has given up, if
 // a route still leads to a consumer of the owner. It reports whether there is such a route. The
-// owner may have failed over to a broker whose advisories do not come this far.
-func (t *Table) followConsumer(d *dest.Destination, gaveUp message.BrokerID) bool {
+// owner may have failed over to a broker whose advisories do not come this far. Unless mayHaveMoved
+// is set, an untrusted peer's consumer does not count.
+func (t *Table) followConsumer(d *dest.Destination, gaveUp message.BrokerID,
+	mayHaveMoved bool) bool {
 	for _, b := range d.Bridges {
 		s := b.Subscription()
 		peer := t.byPeer[s.Peer]
@@ -219,8 +231,12 @@ func (t *Table) followConsumer(d *dest.Destination, gaveUp message.BrokerID) boo
 		if endsWhereGivenUp || peer == nil || !leadsToOwner(s, d.Name) {
 			continue
 		}
+		if !mayHaveMoved && !t.isEntitled(subscriberOf(s), d) {
+			continue
+		}
 		hasMoved := len(d.Temp.Path) == 0 || d.Temp.Path[0] != path[0]
-		d.SetOwnerPath(path)
+		d.SetOwnerRoute(subscriberOf(s).route(path))
+		offerWithheld(d)
 		d.Temp.Unconfirmed = true
 		d.Temp.Routed = s.Routed
 		d.Temp.Withdrawn = !hasMoved || s.Peer == gaveUp
@@ -240,15 +256,11 @@ func leadsToOwner(s *network.Subscription, temp message.Destination) bool {
 
 func (t *Table) followLeavingOwner(d *dest.Destination) {
 	d.Temp.OwnerHasLeft = true
-	if d.Queue != nil { // Replies that have used up their TTL may now follow the owner.
-		for _, c := range d.Queue.Cursors() {
-			if c.Network {
-				c.Rescan()
-			}
-		}
-	}
+	offerToBridges(d) // Replies that have used up their TTL may now follow the owner.
 	if d.Temp.Peer == "" {
-		t.followConsumer(d, "")
+		c := d.Temp.Owner
+		mayHaveMoved := !hasLocalOwner(d) || (c.FailsOver() && (c.Lost || t.rt.Evacuating()))
+		t.followConsumer(d, "", mayHaveMoved)
 	}
 }
 
@@ -258,8 +270,12 @@ func (t *Table) RemoveWithdrawn(names []message.Destination) {
 		if !name.IsTemp() {
 			continue
 		}
-		if d := t.dests.Find(name); d != nil && d.Temp.Withdrawn && !hasOwnersConsumer(d) {
+		switch d := t.dests.Find(name); {
+		case d == nil:
+		case d.Temp.Withdrawn && !hasOwnersConsumer(d):
 			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
+		default:
+			offerWithheld(d)
 		}
 	}
 }
@@ -296,12 +312,17 @@ func (t *Table) isEcho(from network.Peer, info *message.DestinationInfo, hops in
 // current peer is ignored. So is one to the same broker that is no shorter, or the brokers of a
 // loop could point at each other. Any other path replaces the current one, because the owner may
 // have failed over.
-func (t *Table) tempAdvertised(name message.Destination, path []message.BrokerID) {
-	d, peer := t.dests.Find(name), path[len(path)-1]
+func (t *Table) tempAdvertised(name message.Destination, from peer, path []message.BrokerID,
+	creator network.User) {
+	d, peer := t.dests.Find(name), from.id
 	if d == nil {
-		t.dests.Create(name, path)
+		t.create(name, from, path, creator)
 		return
 	}
+	if !t.mayClaim(from, d) { // If the owner does leave, followConsumer finds this peer.
+		return
+	}
+	defer t.learnCreator(d, from, creator)
 	switch temp := &d.Temp; {
 	case temp.Peer == peer && temp.Unconfirmed:
 		if tp := t.byPeer[peer]; tp != nil {
@@ -314,21 +335,28 @@ func (t *Table) tempAdvertised(name message.Destination, path []message.BrokerID
 		}
 	}
 	changed := d.Temp.Owner == nil && !slices.Equal(d.Temp.Path, path)
-	d.SetOwnerPath(path)
+	d.SetOwnerRoute(from.route(path))
+	offerWithheld(d)
 	if changed {
 		t.dests.Events.OwnerChanged.Notify(d)
 	}
 }
 
 // StandIn returns a peer's temporary destination, and creates its stand-in if necessary.
-func (t *Table) StandIn(name message.Destination, peer message.BrokerID) *dest.Destination {
+func (t *Table) StandIn(name message.Destination, from network.Peer) *dest.Destination {
+	return t.standIn(name, peerOf(from), network.UnknownUser)
+}
+
+func (t *Table) standIn(name message.Destination, from peer,
+	creator network.User) *dest.Destination {
 	if d := t.dests.Find(name); d != nil {
+		t.learnCreator(d, from, creator)
 		return d
 	}
-	d := t.dests.Create(name, []message.BrokerID{peer})
-	if tp := t.byPeer[peer]; tp != nil { // its removal may already have been advertised
+	d := t.create(name, from, []message.BrokerID{from.id}, creator)
+	if tp := t.byPeer[from.id]; tp != nil { // its removal may already have been advertised
 		d.Temp.Unconfirmed = true
-		t.scheduleSweep(peer, tp)
+		t.scheduleSweep(from.id, tp)
 	}
 	return d
 }
@@ -339,13 +367,17 @@ func (t *Table) StandIn(name message.Destination, peer message.BrokerID) *dest.D
 func (t *Table) StandInFor(name message.Destination,
 	s *network.Subscription) *dest.Destination {
 	d, path, tp := t.dests.Find(name), s.Info.BrokerPath, t.byPeer[s.Peer]
-	if !s.Routed || len(path) == 1 || tp == nil || d != nil && !d.Temp.Unconfirmed {
-		return t.StandIn(name, s.Peer)
+	from := subscriberOf(s)
+	keepsRoute := d != nil && (!d.Temp.Unconfirmed || !t.mayClaim(from, d))
+	if !s.Routed || len(path) == 1 || tp == nil || keepsRoute {
+		return t.standIn(name, from, s.Creator)
 	}
 	if d == nil {
-		d = t.dests.Create(name, path)
+		d = t.create(name, from, path, s.Creator)
 	}
-	d.SetOwnerPath(path)
+	d.SetOwnerRoute(from.route(path))
+	t.learnCreator(d, from, s.Creator)
+	offerWithheld(d)
 	d.Temp.Unconfirmed, d.Temp.Routed = true, true
 	t.scheduleSweep(s.Peer, tp)
 	return d

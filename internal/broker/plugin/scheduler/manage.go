@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
@@ -211,6 +212,15 @@ func (r *request) may(to message.Destination) bool {
 	return !mayNot(r.by) && !slices.ContainsFunc(r.via, mayNot)
 }
 
+// hidesReplies reports whether a request would list the jobs of another user's temporary
+// destination. A user with all permissions may, because hopwire drain has to move those jobs.
+func (s *Scheduler) hidesReplies(r *request, to message.Destination) bool {
+	mayNot := func(by *access.Permissions) bool {
+		return s.host.Dests.IsHiddenFrom(by.User(), to, dest.ByWildcard) && !by.HasEverything()
+	}
+	return r.lists() && (mayNot(r.by) || slices.ContainsFunc(r.via, mayNot))
+}
+
 // concerns reports whether a scan must read the jobs of a destination.
 func (r *request) concerns(to message.Destination) bool {
 	return r.may(to) && (r.action != returnRetries || to.IsTopic())
@@ -308,7 +318,7 @@ func (s *Scheduler) scan(r *request) {
 	if r.todo == nil {
 		r.todo = s.host.Journal.JobDestinations()
 	}
-	for len(r.todo) > 0 && !r.concerns(r.todo[0]) {
+	for len(r.todo) > 0 && (!r.concerns(r.todo[0]) || s.hidesReplies(r, r.todo[0])) {
 		r.todo = r.todo[1:]
 	}
 	if len(r.todo) == 0 {
