@@ -33,7 +33,10 @@ var leak = regexp.MustCompile(`(?i)` + secret + `|` + secretNumber + `|"step":|`
 	`"(matched|done|dropped)":[1-9]`)
 
 // planted has the names by which requests can ask for the secrets of one broker.
-type planted struct{ messageID, deadLetterID, job, temp string }
+type planted struct {
+	messageID, deadLetterID, job, temp string
+	targets                            []string // in place of the destinations that plant fills
+}
 
 // plant puts the secrets into every kind of place. traffic sends more, for watches and streams.
 func plant(n *node, clientID string) (p planted, traffic func()) {
@@ -72,8 +75,12 @@ func plant(n *node, clientID string) (p planted, traffic func()) {
 // arguments returns sets of values for the parameters of all interfaces, by their names. A route or
 // an operation that needs another parameter fails the test.
 func (p planted) arguments() (all []map[string]any) {
-	for _, target := range []string{"blue.orders", "ActiveMQ.DLQ", "blue.held.a", "topic://blue.news",
-		"topic://>", "*.orders", "red.orders,blue.orders", p.temp, "s", "blue.a", ""} {
+	targets := p.targets
+	if targets == nil {
+		targets = []string{"blue.orders", "ActiveMQ.DLQ", "blue.held.a", "topic://blue.news",
+			"topic://>", "*.orders", "red.orders,blue.orders", p.temp, "s", "blue.a", ""}
+	}
+	for _, target := range targets {
 		id := map[string]string{"ActiveMQ.DLQ": p.deadLetterID, "s": p.job, "*.orders": "a"}[target]
 		if id == "" {
 			id = p.messageID
