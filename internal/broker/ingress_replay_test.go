@@ -35,8 +35,7 @@ func (r replay) send(producer int64) {
 }
 
 func (r replay) close(producer int64, commandID int32) {
-	r.Handle(&message.RemoveInfo{Header: message.Header{CommandID: commandID},
-		Object: producerNumbered(producer)})
+	r.Handle(&message.RemoveInfo{CommandID: commandID, Object: producerNumbered(producer)})
 }
 
 func TestOnlyTheOrderOfCommandsProvesThatAProducerIsNew(t *testing.T) {

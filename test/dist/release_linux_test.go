@@ -116,7 +116,7 @@ func TestOnlyAReleaseNeedsMdBook(t *testing.T) {
 		"go.mod"} {
 		run(t, "install", "-D", "../../"+file, filepath.Join(dir, file))
 	}
-	for _, name := range strings.Fields("git sed mkdir dirname mktemp rm") {
+	for name := range strings.FieldsSeq("git sed mkdir dirname mktemp rm") {
 		must.OK(t, os.Symlink(must.Get(exec.LookPath(name))(t), filepath.Join(tools, name)))
 	}
 	must.OK(t, os.WriteFile(filepath.Join(tools, "go"), []byte("#!/bin/sh\nexit 42\n"), 0o700))

@@ -139,8 +139,8 @@ func (c *tap) logInOpenWire(user string, first ...openwire.DataStructure) *openw
 		o.MaxInactivityDuration = 0
 	}))
 	raw.Send(append(first, &openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: c.id},
-		BaseCommand: openwire.BaseCommand{ResponseRequired: true},
-		ClientID:    c.id, UserName: user, Password: user})...)
+		ResponseRequired: true,
+		ClientID:         c.id, UserName: user, Password: user})...)
 	openwireraw.Await[*openwire.Response](raw)
 	raw.Send(&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: c.id, Value: 1}},
 		&openwire.ProducerInfo{ProducerID: c.producer()})
@@ -152,7 +152,7 @@ func (c *tap) producer() *openwire.ProducerId {
 }
 
 func (c *tap) openWireMessage(to string, properties primitive.Map) *openwire.Message {
-	return &openwire.Message{BaseCommand: openwire.BaseCommand{ResponseRequired: true},
+	return &openwire.Message{ResponseRequired: true,
 		Type: openwire.TypeTextMessage, ProducerID: c.producer(), Destination: openWireName(to),
 		MessageID:            &openwire.MessageId{ProducerID: c.producer(), ProducerSequenceID: 1},
 		MarshalledProperties: must.Get(primitive.AppendMap(nil, properties))(c.t)}
@@ -343,7 +343,7 @@ func (c *tap) listenOpenWire(user, from string, how use, isPeer bool) {
 
 func (c *tap) subscribe(raw *openwireraw.Conn, number int64, from string, isBrowser bool) {
 	raw.Send(&openwire.ConsumerInfo{Destination: openWireName(from), PrefetchSize: 30000,
-		BaseCommand: openwire.BaseCommand{CommandID: 7, ResponseRequired: true}, Browser: isBrowser,
+		CommandID: 7, ResponseRequired: true, Browser: isBrowser,
 		ConsumerID: &openwire.ConsumerId{ConnectionID: c.id, SessionID: 1, Value: number}})
 	c.awaitAnswer(raw)
 }

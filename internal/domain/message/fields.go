@@ -122,7 +122,8 @@ func (m *Message) appendProperty(name string, value ...byte) bool {
 	raw = append(raw, m.Properties...)
 	binary.BigEndian.PutUint32(raw, binary.BigEndian.Uint32(raw)+1)
 	raw = append(binary.BigEndian.AppendUint16(raw, uint16(len(name))), name...)
-	m.Properties = append(raw, value...)
+	raw = append(raw, value...)
+	m.Properties = raw
 	return true
 }
 
