@@ -23,6 +23,9 @@ type durableCopy struct {
 	to     message.ConsumerID
 	wanted func(*message.Message) bool
 
+	start               roaming.CopyPosition
+	hasSent, hasRefused bool // since start; the links' lists or permissions refuse messages
+
 	next     roaming.CopyPosition // the entries before it have been sent or left out
 	ends     queue.Ends           // where each band ended when the round began
 	band     int                  // the band that is being browsed
@@ -42,7 +45,8 @@ func (p *Peering) Copy(from *dest.Durable, via *roaming.Network, path []message.
 	if !via.Forwards(path[0]) {
 		path = p.forwardPath(path)
 	}
-	return &durableCopy{p: p, from: from, via: via, path: path, wanted: wanted, next: start,
+	return &durableCopy{p: p, from: from, via: via, path: path, wanted: wanted,
+		start: start, next: start,
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 }
 
@@ -87,6 +91,11 @@ func (c *durableCopy) run() {
 			c.advance()
 		case len(c.unconfirmed) > 0:
 			return
+		case c.hasRefused && !c.hasSent:
+			// The connector for this topic may not have linked yet. A copy that has sent nothing can
+			// begin again without repeats.
+			c.next = c.start
+			c.end(roaming.ErrNoCarrier)
 		default:
 			c.end(nil)
 		}
@@ -136,9 +145,14 @@ func (c *durableCopy) read(from, to uint64) {
 func (c *durableCopy) send(e *queue.Entry) {
 	m, size, seq := e.Message, e.Message.Size(), e.Seq
 	c.next[message.BandOf(seq)] = seq + 1
-	if !c.wanted(m) || m.Expired(c.p.rt.Wall()) || c.via.Refuses(c.path[0], m) != "" {
+	if !c.wanted(m) || m.Expired(c.p.rt.Wall()) {
 		return
 	}
+	if c.via.Refuses(c.path[0], m) != "" {
+		c.hasRefused = true
+		return
+	}
+	c.hasSent = true
 	m = withTargetConsumer(c.from.Dest.WithFailureMark(e), c.to)
 	m.RedeliveryCounter = max(1, e.RedeliveryCount())
 	c.unconfirmed = append(c.unconfirmed, seq)

@@ -8,6 +8,8 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/broker/network/topicroutes"
 	"hopwire/internal/broker/queue"
@@ -149,11 +151,28 @@ type remoteHandover struct {
 	path    []message.BrokerID
 	settled func(error)
 	bytes   int64 // the size of the messages in flight
+	// hasRefused means that no open link has carried one of the messages.
+	hasRefused bool
 }
 
 func (h *remoteHandover) stop() {
 	h.settled = func(error) {}
+	if h.hasRefused {
+		lists.Remove(&h.p.refusing, h)
+	}
 	h.p.Unsubscribe(h.id)
+}
+
+// offerRefused is called when a link opens. That link may belong to another connector than the
+// earlier links to its peer, and carry the messages that those have refused.
+func (p *Peering) offerRefused(l *channels.Link) {
+	for _, h := range p.refusing {
+		if n := p.subs.byID[h.id]; n != nil && l.Forwards && l.Peer == h.path[0] {
+			for _, c := range n.cursors {
+				c.Rescan()
+			}
+		}
+	}
 }
 
 // Closed implements network.Closer.
@@ -167,6 +186,10 @@ func (*remoteHandover) Took(message.Destination, network.Replay, time.Duration) 
 
 func (h *remoteHandover) Decide(c network.Candidate) message.Decision {
 	if why := h.via.Refuses(h.path[0], c.Message()); why != "" {
+		if !h.hasRefused {
+			h.hasRefused = true
+			h.p.refusing = append(h.p.refusing, h)
+		}
 		return message.Refused(why)
 	}
 	return message.Decision{}

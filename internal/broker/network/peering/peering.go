@@ -106,6 +106,7 @@ type Peering struct {
 	queries    queries
 	otherRules map[*creditPool]pathRules // the return rules of paths other than the shortest
 	handovers  int64                     // counts handovers, to number their subscriptions
+	refusing   []*remoteHandover         // the running handovers that have refused a message
 	state      dest.Attachment[destState]
 
 	// candidate is reused for every message, to avoid an allocation.
@@ -143,6 +144,7 @@ func New(d Deps, c Config) *Peering {
 		state:      dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	d.Dests.Events.Created.Add(p.destinationCreated)
+	d.Channels.Opened.Add(p.offerRefused)
 	d.Channels.Distances.Changed.Add(p.distancesChanged)
 	d.Channels.Distances.Answered.Add(p.reachAnswered)
 	d.Channels.Distances.HasMessages = p.hasMessages

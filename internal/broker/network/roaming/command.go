@@ -6,11 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 )
 
@@ -280,53 +278,3 @@ func (w *Network) IsKnown(peer message.BrokerID) bool { return w.Directory().Cou
 
 // Directory returns the table of peers.
 func (w *Network) Directory() *peers.Directory { return w.channels.Directory() }
-
-// carrierTo returns the newest link that forwards messages to a peer, or nil.
-func (w *Network) carrierTo(peer message.BrokerID) *neighbour {
-	for _, n := range slices.Backward(w.byPeer[peer]) {
-		if n.Carrier != nil {
-			return n
-		}
-	}
-	return nil
-}
-
-// Forwards reports whether a link forwards messages to a peer.
-func (w *Network) Forwards(peer message.BrokerID) bool { return w.carrierTo(peer) != nil }
-
-// Refuses returns why the link to a peer never carries a message, or "".
-func (w *Network) Refuses(peer message.BrokerID, m *message.Message) message.Reason {
-	switch n := w.carrierTo(peer); {
-	case n == nil: // the link may come back
-		return ""
-	case !n.Permissions.Has(access.Read, m.Destination):
-		return message.AccessDenied
-	default:
-		return n.Carrier.Refuses(m)
-	}
-}
-
-// Carries reports whether a link forwards the messages of some topics to a peer.
-func (w *Network) Carries(peer message.BrokerID, topics message.Destination) bool {
-	isRefused := func(topic message.Destination) bool {
-		return w.Refuses(peer, &message.Message{Destination: topic}) != ""
-	}
-	return w.carrierTo(peer) != nil && !slices.ContainsFunc(topics.Split(), isRefused)
-}
-
-// Carry sends a message of a durable subscription that is moving to the last broker of path. If it
-// returns no error, it later calls done with that broker's answer. m must not be shared.
-func (w *Network) Carry(path []message.BrokerID, m *message.Message, done func(error)) error {
-	n := w.carrierTo(path[0])
-	why := w.Refuses(path[0], m)
-	if n == nil {
-		why = message.BridgeDown
-	}
-	if why != "" {
-		return message.Errorf(message.Unavailable, "broker %s cannot forward a subscriber's message"+
-			" to %.200s: %s", w.rt.Name, path[0], why)
-	}
-	network.SetTargets(m, path[1:])
-	n.Carrier.Carry(m, done)
-	return nil
-}

@@ -13,11 +13,47 @@ import (
 // none of them. A command collects the exclusions on its way, as it collects the permissions.
 
 // exclusions returns the destinations whose sessions must not cross the link.
-func (n *neighbour) exclusions() policy.List {
+func (n *neighbour) exclusions() policy.List { return n.excluded }
+
+// updateExclusions is called when a link to a peer has opened or closed.
+//
+// Many files have one connector for queues and one for topics, each of which excludes the other's
+// destinations. A command may take either link, while a session's messages take the link that
+// carries them (carrierOf). So a link excludes only what no parallel link carries.
+func (w *Network) updateExclusions(peer message.BrokerID) {
+	for _, n := range w.byPeer[peer] {
+		n.excluded = n.ownExclusions()
+		for _, other := range w.byPeer[peer] {
+			servesAllDirections := (other.Forwards || !n.Forwards) && (other.Receives || !n.Receives)
+			if other != n && servesAllDirections {
+				n.excluded = common(n.excluded, other.ownExclusions())
+			}
+		}
+	}
+}
+
+func (n *neighbour) ownExclusions() policy.List {
 	if n.scope != Devices || n.Terms.FollowDevices {
 		return nil
 	}
 	return n.Terms.Excluded
+}
+
+// common returns a list that matches every destination which both lists match. It matches further
+// destinations only where two patterns overlap and neither covers the other.
+func common(a, b policy.List) (both policy.List) {
+	for _, x := range a {
+		for _, y := range b {
+			narrower := x
+			if policy.Covers(x, y) {
+				narrower = y
+			}
+			if policy.Overlap(x, y) && !slices.Contains(both, narrower) {
+				both = append(both, narrower)
+			}
+		}
+	}
+	return both
 }
 
 // noteExclusions records in a command the link over which it has arrived.

@@ -1,6 +1,7 @@
 package roaming
 
 import (
+	"errors"
 	"slices"
 
 	"hopwire/internal/domain/message"
@@ -86,6 +87,9 @@ type Copier interface {
 	// Stop returns the position before which all copies have been confirmed.
 	Stop() CopyPosition
 }
+
+// ErrNoCarrier ends a round of a Copier if the open links refuse all of its messages.
+var ErrNoCarrier = errors.New("no open link carries the subscription's messages")
 
 // CopyPosition has a sequence for each band of a durable subscription's queue.
 type CopyPosition [message.Bands]uint64

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 const (
@@ -54,6 +55,7 @@ type neighbour struct {
 	*channels.Link
 	scope         Scope
 	reach         int
+	excluded      policy.List // see updateExclusions
 	theirs, ours  role
 	ids           map[uint64]bool // the hashes of the neighbour's client ids, if it is listed
 	parts         channels.Parts  // the fragments of a command that is arriving
@@ -155,6 +157,7 @@ func (w *Network) opened(l *channels.Link) {
 	w.flooded = append(w.flooded, n)
 	w.byLink[l] = n
 	w.byPeer[l.Peer] = append(w.byPeer[l.Peer], n)
+	w.updateExclusions(l.Peer)
 	if w.scope == Demand {
 		w.greet(n)
 		return
@@ -189,6 +192,7 @@ func (w *Network) closed(l *channels.Link) {
 	w.missed.senders = without(w.missed.senders, n)
 	w.flooded = without(w.flooded, n)
 	removeFrom(w.byPeer, l.Peer, n)
+	w.updateExclusions(l.Peer)
 	w.unlist(n)
 	if !w.isHub && w.scope != Demand {
 		w.chooseRoles()

@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -227,6 +228,8 @@ func (c *backlogCopy) round() {
 		// An absent neighbour, or an earlier broker of this session, may still have messages for it.
 		mayGetMore := s.t.network.Directory().AnyAway() || len(s.header.Sources) > 0
 		switch {
+		case errors.Is(err, roaming.ErrNoCarrier): // the claims are repeated when another link opens
+			c.stop()
 		case err != nil:
 			c.fail()
 		case isLast:
