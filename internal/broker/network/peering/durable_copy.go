@@ -61,8 +61,10 @@ func (c *durableCopy) Round(done func(error)) {
 }
 
 // Stop implements roaming.Copier.
-func (c *durableCopy) Stop() roaming.CopyPosition {
-	c.done = nil
+func (c *durableCopy) Stop() { c.done = nil }
+
+// Position implements roaming.Copier.
+func (c *durableCopy) Position() roaming.CopyPosition {
 	confirmed := c.next
 	for _, seq := range c.unconfirmed {
 		band := message.BandOf(seq)

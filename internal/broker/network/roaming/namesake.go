@@ -84,8 +84,9 @@ type Copier interface {
 	// Round copies the messages that have come since the last round, and then calls done in a later
 	// event, unless Stop is called first. After an error or Stop, there must be no further round.
 	Round(done func(error))
-	// Stop returns the position before which all copies have been confirmed.
-	Stop() CopyPosition
+	Stop()
+	// Position returns the position before which all copies have been confirmed.
+	Position() CopyPosition
 }
 
 // ErrNoCarrier ends a round of a Copier if the open links refuse all of its messages.

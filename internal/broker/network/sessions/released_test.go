@@ -75,6 +75,8 @@ func TestTheSessionsOfSubscribersKeepTheirBytes(t *testing.T) {
 
 func TestPreviewsAndDividedSessionsKeepTheirBytes(t *testing.T) {
 	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "follows":2, "divided":true}`)
+	golden.JSON[copyProgress](t, `{"broker":"ID:b", "began":1, "until":2, "from":3, "into":4,
+		"position":[5,0,0,0,0,0,0,0,0,0,0]}`)
 	golden.JSON[sessionMessage](t, `{"clientId":"D",
 		"offer":{"stamp":2, "preview":true, "moved":true}, "away":true}`)
 }

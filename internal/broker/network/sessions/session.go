@@ -63,6 +63,8 @@ type header struct {
 	GapBefore int64 `json:"doubtBefore,omitempty"`
 	// Failover is nil outside the scope Failover (subscriber_proof.go).
 	Failover *failoverRecord `json:"failover,omitempty"`
+	// Copies has the copies of the backlog that are not complete, one for each broker at most.
+	Copies []copyProgress `json:"copies,omitempty"`
 
 	lineage
 }

@@ -46,10 +46,11 @@ type copyRequest struct {
 
 // backlogCopy is the state of the copy for one newer namesake.
 type backlogCopy struct {
-	s     *subscriber
-	began roaming.ConnectTime // of the namesake
-	to    roaming.Route
-	until int64 // messages from before this time are copied, in ms since the epoch
+	s      *subscriber
+	broker message.BrokerID    // of the namesake
+	began  roaming.ConnectTime // of the namesake
+	to     roaming.Route
+	until  int64 // messages from before this time are copied, in ms since the epoch
 	// isNeedless means that the namesake is a twin's, or has had the whole copy.
 	isNeedless bool
 
@@ -58,6 +59,7 @@ type backlogCopy struct {
 	// into is the namesake's durable subscription, which has confirmed the messages before position.
 	into     store.DestID
 	position roaming.CopyPosition
+	hasSent  bool // since the position was stored
 	copier   roaming.Copier
 	timer    loop.Timer
 	echoAt   time.Duration // when the next echo is due; monotonic
@@ -148,8 +150,9 @@ func (s *subscriber) copyFor(began roaming.ConnectTime, at roaming.Route) *backl
 	if c != nil { // that broker has replaced its subscription
 		c.stop()
 	}
-	c = &backlogCopy{s: s, began: began, until: s.t.rt.Wall() + copyMargin.Milliseconds(),
-		retry: firstSearch}
+	c = &backlogCopy{s: s, broker: at.Broker(), began: began,
+		until: s.t.rt.Wall() + copyMargin.Milliseconds(), retry: firstSearch}
+	c.restoreProgress()
 	n.newer[at.Broker()] = c
 	return c
 }
@@ -174,7 +177,7 @@ func (c *backlogCopy) offer() {
 
 func (c *backlogCopy) isCurrent() bool {
 	s := c.s
-	return s.t.byClientID[s.header.ClientID] == s.session && !s.header.left() && !s.t.rt.Stopping()
+	return c.isOfLiveSession() && !s.header.left() && !s.t.rt.Stopping()
 }
 
 func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
@@ -194,11 +197,18 @@ func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
 		c.finish()
 		return
 	}
-	wanted := func(m *message.Message) bool { return c.isOldEnough(m) && request.isInReach(m, from) }
+	wanted := func(m *message.Message) bool {
+		isWanted := c.isOldEnough(m) && request.isInReach(m, from)
+		c.hasSent = c.hasSent || isWanted
+		return isWanted
+	}
 	c.copier = s.t.handovers.Copy(c.from, s.t.network, from.Path, request.To.ID, request.To.Key,
 		c.position, wanted)
 	c.echoAt = s.t.rt.Mono() + copyMargin
 	c.echoes = 0
+	if c.from.Size() > 0 { // an empty backlog is stored only if its copy has to stay open
+		c.storeProgress()
+	}
 	c.round()
 }
 
@@ -227,6 +237,9 @@ func (c *backlogCopy) round() {
 	c.copier.Round(func(err error) {
 		// An absent neighbour, or an earlier broker of this session, may still have messages for it.
 		mayGetMore := s.t.network.Directory().AnyAway() || len(s.header.Sources) > 0
+		if err == nil && (c.hasSent || mayGetMore) {
+			c.storeProgress()
+		}
 		switch {
 		case errors.Is(err, roaming.ErrNoCarrier): // the claims are repeated when another link opens
 			c.stop()
@@ -248,6 +261,7 @@ func (c *backlogCopy) finish() {
 	s.send(c.to, sessionMessage{Copied: &copyEnd{Began: s.header.Failover.Began,
 		For: c.request.Began}})
 	c.stop()
+	c.forgetProgress()
 }
 
 // fail ends the copy, and offers it again later.
@@ -263,7 +277,11 @@ func (c *backlogCopy) fail() {
 func (c *backlogCopy) stop() {
 	loop.Stop(&c.timer)
 	if c.copier != nil {
-		c.position = c.copier.Stop()
+		c.copier.Stop()
+		c.position = c.copier.Position()
+		if c.hasSent {
+			c.storeProgress()
+		}
 	}
 	c.copier = nil
 	c.request = nil
