@@ -24,7 +24,7 @@ func (c *Connection) YieldsClientID() bool { return c.conn.YieldsClientID }
 // isAbandoned reports whether the client has given up on the login that is under way.
 func (c *Connection) isAbandoned() bool {
 	o := c.opening
-	isLate := o != nil && (o.wasHeld || c.b.rt.Mono()-o.began >= slowLogin)
+	isLate := o != nil && (o.wasHeld || c.b.rt.Mono()-c.conn.Asked >= slowLogin)
 	return isLate && c.conn.IsClosedByClient()
 }
 

@@ -42,8 +42,7 @@ type openLogin struct {
 	key     loginKey
 	earlier *Connection // the same client's previous login, if that was still under way
 	later   *Connection // the login whose earlier this one is
-	began   time.Duration
-	wasHeld bool // a check has had no verdict
+	wasHeld bool        // a check has had no verdict
 }
 
 // beginLogin records the arrival of a ConnectionInfo.
@@ -57,7 +56,8 @@ func (c *Connection) beginLogin(info *message.ConnectionInfo) {
 	if earlier != nil {
 		earlier.opening.later = c
 	}
-	c.opening = &openLogin{key: key, earlier: earlier, began: c.b.rt.Mono()}
+	c.conn.Asked = c.b.rt.Mono()
+	c.opening = &openLogin{key: key, earlier: earlier}
 	c.b.order.latest[key] = c
 }
 

@@ -165,6 +165,7 @@ type Conn struct {
 	Lost bool
 	// Finished is set during a clean stop. Commands that need a response are no longer executed.
 	Finished bool
+	Asked    time.Duration // when the client asked to log in, which may have waited; monotonic
 	Since    time.Duration // time of the login; monotonic
 	Number   uint64        // in login order
 

@@ -211,7 +211,8 @@ func (t *table) noteClaim(c *roaming.Claim, from roaming.Route) {
 		if c.State != roaming.Connecting {
 			x.beaten = max(x.beaten, c.ConnectTime)
 			x.contested = x.contested || c.State == roaming.Connected
-		} else if c.ConnectTime > x.ConnectTime {
+		}
+		if c.ConnectTime > x.ConnectTime && (c.State == roaming.Connecting || t.hasOvertaken(c, x)) {
 			x.lost = true
 		}
 	}

@@ -26,6 +26,7 @@ type Device struct {
 	devices *Devices
 	will    *pendingWill
 	heard   time.Duration // when the client's last packet arrived; monotonic
+	rival   rivalConnect
 	streak  takeoverStreak
 	probe   *probe // tests whether the current connection is alive; may be nil
 	// twin is the broker of another device with this client id, or "" if none is known.

@@ -127,7 +127,7 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	present = s.connect(claim, present)
 	// The wait for the other brokers is no sign of life. If it counted, this connection's retained
 	// will would replace what the device has published over a later connection during that wait.
-	s.heard = c.Since
+	s.heard = c.Asked
 	s.SetExpiry(r.Expiry)
 	s.setWill(r.Will, send)
 	s.save()
@@ -228,6 +228,10 @@ func (t *Devices) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
 		return false
 	}
 	t.claims[c.ClientID] = x
+	if s := asDevice(t.byClientID[c.ClientID]); s != nil && s.wasOvertaken(c) {
+		x.lost = true
+		return false
+	}
 	return t.ask(x, func() {
 		if t.claims[c.ClientID] == x { // else the connection has closed, or another has replaced it
 			ready()
@@ -250,6 +254,7 @@ func (t *Devices) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
 // Claimed implements roaming.Sessions.
 func (t *Devices) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	t.noteClaim(c, from)
+	t.noteRival(c)
 	isAsked := c.State == roaming.Connecting && c.TakesPreviews && from.MayJoinTwins
 	if isAsked && t.network.Directory().AnyAway() {
 		t.send(from, sessionMessage{ClientID: c.ClientID, Login: c.Login, AnyAway: true})

@@ -13,6 +13,9 @@ import (
 // willDivisor limits the total size of delayed wills to memoryUsage / willDivisor.
 const willDivisor = 4
 
+// willQueryTime is how long a will waits at most for the other brokers' answers.
+const willQueryTime = roaming.AnswerTime
+
 type wills struct {
 	delayedBytes int64 // total size of the wills whose delay is running
 
@@ -70,7 +73,25 @@ func (s *Device) startWillDelay() {
 		s.storeWill() // with the time from which the delay runs
 	}
 	w.as = nil
-	w.timer = s.t.rt.After(w.Delay, s.publishWill)
+	w.timer = s.t.rt.After(w.Delay, s.publishUnlessMoved)
+}
+
+// publishUnlessMoved publishes a will that is due. If a link has opened or closed since its
+// connection began, this broker may have missed the device's next connect. So it first asks the
+// other brokers, whose answer drops the will. A silent peer delays the will by willQueryTime.
+func (s *Device) publishUnlessMoved() {
+	t, w := s.t, s.will
+	if w == nil || s.since > t.relinked || !s.roams() || t.rt.Stopping() {
+		s.publishWill()
+		return
+	}
+	publish := func() {
+		if s.will == w {
+			s.publishWill()
+		}
+	}
+	w.timer = t.rt.After(willQueryTime, publish)
+	t.network.AskForSuccessor(s.claim(), publish)
 }
 
 // DropWill discards the will, as a DISCONNECT does.
