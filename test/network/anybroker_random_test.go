@@ -36,12 +36,12 @@ const serviceQueue = "Consumer.billing.VirtualTopic.Orders"
 const bridgePermissions = "net:rwa:>,net:rwa:topic://ActiveMQ.Advisory.>,net:rwa:topic://news," +
 	"net:rwa:topic://VirtualTopic.>,net:rwa:topic://prices.>"
 
-// newAnyBrokerRun writes the script of a seed. level is an option of all brokers, or "".
-func newAnyBrokerRun(seed uint64, level string) *anyBrokerRun {
+// newAnyBrokerRun writes the script of a seed. kind is an option of all brokers, or "".
+func newAnyBrokerRun(seed uint64, kind string) *anyBrokerRun {
 	r := &anyBrokerRun{random: rand.New(rand.NewPCG(seed, 4)),
 		wanted: map[string][]int{}, moverAt: map[string]string{}}
 	r.add("world seed=%d", seed)
-	r.addShape(level)
+	r.addShape(kind)
 	r.add("run 5s")
 	r.addResidents()
 	steps := []func(){r.moveService, r.publishOrders, r.publishOrders, r.publishToTills,
@@ -57,7 +57,7 @@ func newAnyBrokerRun(seed uint64, level string) *anyBrokerRun {
 	return r
 }
 
-func (r *anyBrokerRun) addShape(level string) {
+func (r *anyBrokerRun) addShape(kind string) {
 	shape := r.pick("pair", "one-way mesh", "duplex mesh", "hub")
 	r.brokers = []string{"a", "b", "c"}
 	r.links = []string{"a-b", "b-c", "c-a"}
@@ -73,9 +73,9 @@ func (r *anyBrokerRun) addShape(level string) {
 	r.hasSecrets = guard != ""
 	for _, name := range r.brokers {
 		if guard == "permissions" {
-			r.add("broker %s%s rights=(%s)", name, level, bridgePermissions)
+			r.add("broker %s%s rights=(%s)", name, kind, bridgePermissions)
 		} else {
-			r.add("broker %s%s", name, level)
+			r.add("broker %s%s", name, kind)
 		}
 	}
 	ttl := r.pick("", " ttl=1")
@@ -263,12 +263,12 @@ func TestClientsMayUseAnyBrokerWithDefaultSettings(t *testing.T) {
 	}
 }
 
-// Brokers of protocol level 7 do not serve such clients, which shows that the account can fail.
-func TestTheRunsWithDefaultSettingsFindTheFaultsOfTheLastRelease(t *testing.T) {
+// Brokers that behave like ActiveMQ do not serve such clients, so the account must fail.
+func TestTheRunsWithDefaultSettingsFindFaultsOnBrokersLikeActiveMQ(t *testing.T) {
 	unseen := []string{"service: got", "workers: m", "steady: got", "steady: m", "steady: its",
 		"restarted: got", "restarted: m"}
 	for seed := uint64(1); seed <= 30 && len(unseen) > 0; seed++ {
-		faults := strings.Join(newAnyBrokerRun(seed, " level=7").faults(t), "\n")
+		faults := strings.Join(newAnyBrokerRun(seed, " activemq").faults(t), "\n")
 		unseen = slices.DeleteFunc(unseen, func(x string) bool { return strings.Contains(faults, x) })
 	}
 	if len(unseen) > 0 {

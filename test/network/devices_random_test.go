@@ -30,12 +30,12 @@ type fleetDevice struct {
 	wanted  []string
 }
 
-// newFleetRun writes the script of a seed. level is an option of all brokers, or "".
-func newFleetRun(seed uint64, level string) *fleetRun {
+// newFleetRun writes the script of a seed.
+func newFleetRun(seed uint64) *fleetRun {
 	r := &fleetRun{}
 	r.random = rand.New(rand.NewPCG(seed, 5))
 	r.add("world seed=%d", seed)
-	r.addShape(level)
+	r.addShape("")
 	// Without peerGroups, sessions cross only a bridge whose user may read and write all topics.
 	for i, line := range r.lines {
 		r.lines[i] = strings.Replace(line, bridgePermissions, bridgePermissions+",net:rwa:topic://>", 1)
@@ -246,7 +246,7 @@ func TestDevicesMayMoveOrShareAnIDWithDefaultSettings(t *testing.T) {
 	for seed := from; seed <= to; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			r := newFleetRun(seed, "")
+			r := newFleetRun(seed)
 			if faults := r.faults(t); len(faults) > 0 {
 				t.Errorf("%s\nin this script:\n%s", strings.Join(faults, "\n"), strings.Join(r.lines, "\n"))
 			}
@@ -254,11 +254,17 @@ func TestDevicesMayMoveOrShareAnIDWithDefaultSettings(t *testing.T) {
 	}
 }
 
-// Brokers of protocol level 7 take twins for one device, which shows that the account can fail.
-func TestTheRunsOfDevicesFindTheFaultsOfTheLastRelease(t *testing.T) {
+// With followDevices="true", the brokers take twins for one device, so the account must fail.
+func TestTheRunsOfDevicesFindTwinsThatAreTakenForOneDevice(t *testing.T) {
 	unseen := []string{"of another device", "Ta has missed"}
 	for seed := uint64(1); seed <= 30 && len(unseen) > 0; seed++ {
-		faults := strings.Join(newFleetRun(seed, " level=7").faults(t), "\n")
+		r := newFleetRun(seed)
+		for i, line := range r.lines {
+			if strings.HasPrefix(line, "link ") {
+				r.lines[i] += " followDevices=true"
+			}
+		}
+		faults := strings.Join(r.faults(t), "\n")
 		unseen = slices.DeleteFunc(unseen, func(x string) bool { return strings.Contains(faults, x) })
 	}
 	if len(unseen) > 0 {

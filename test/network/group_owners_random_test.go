@@ -43,10 +43,10 @@ func newOwnersRun(t *testing.T, seed uint64) *ownersRun {
 	return r
 }
 
-// playOwnersRun plays a seed. level is an option of all brokers, or "".
-func playOwnersRun(t *testing.T, seed uint64, level string) *ownersRun {
+// playOwnersRun plays a seed. setting is an option of all brokers, or "".
+func playOwnersRun(t *testing.T, seed uint64, setting string) *ownersRun {
 	r := newOwnersRun(t, seed)
-	r.addShape(level)
+	r.addShape(setting)
 	r.add("run 5s")
 	if r.isOneHopHub { // a spoke's worker leaves messages behind, which only the hub can draw back
 		r.add("sub a Q as resident stays %s", r.pick("", "prefetch=1 work=20ms"))
@@ -70,8 +70,7 @@ func playBarriersRun(t *testing.T, seed uint64) *ownersRun {
 	r.brokers = []string{"a", "b", "c", "d"}
 	for _, name := range r.brokers {
 		r.add("broker %s%s", name, r.pick("", "", "", "", " replay=false", " policy.networkGroupLease=0",
-			r.pick(" level=7", " activemq"),
-			" rights=(reader:r:Q,writer:w:Q,reader:rwa:topic://>,writer:rwa:topic://>)"))
+			" activemq", " rights=(reader:r:Q,writer:w:Q,reader:rwa:topic://>,writer:rwa:topic://>)"))
 	}
 	for j, to := range r.brokers {
 		for _, from := range r.brokers[:j] {
@@ -114,7 +113,7 @@ func (r *ownersRun) play() {
 	r.played = len(r.lines)
 }
 
-func (r *ownersRun) addShape(level string) {
+func (r *ownersRun) addShape(setting string) {
 	shape := r.pick("pair", "mesh", "mesh", "hub", "hub")
 	r.brokers = []string{"a", "b", "c"}
 	r.links = []string{"a-b", "b-c", "c-a"}
@@ -125,10 +124,10 @@ func (r *ownersRun) addShape(level string) {
 	case "hub":
 		r.brokers = append(r.brokers, "d")
 		r.links = []string{"b-a", "c-a", "d-a"}
-		level += r.pick("", " hubLinks=2")
+		setting += r.pick("", " hubLinks=2")
 	}
 	for _, name := range r.brokers {
-		r.add("broker %s%s", name, level)
+		r.add("broker %s%s", name, setting)
 	}
 	ttl := r.pick("", " ttl=1")
 	r.isOneHopHub = shape == "hub" && ttl != ""
@@ -278,10 +277,11 @@ func checkOwnersRuns(t *testing.T, play func(*testing.T, uint64) (r *ownersRun, 
 	}
 }
 
-// Brokers of protocol level 7 each choose a consumer, which shows that the check can fail.
-func TestTheRunsWithGroupsFindTwoConsumersInTheLastRelease(t *testing.T) {
+// Without a lease, each broker chooses a consumer, which shows that the check can fail.
+func TestTheRunsWithGroupsFindTwoConsumersWithoutALease(t *testing.T) {
 	for seed := uint64(1); seed <= 10; seed++ {
-		if strings.Contains(strings.Join(playOwnersRun(t, seed, " level=7").faults(), "\n"), "has two") {
+		r := playOwnersRun(t, seed, " policy.networkGroupLease=0")
+		if strings.Contains(strings.Join(r.faults(), "\n"), "has two") {
 			return
 		}
 	}
