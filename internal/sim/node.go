@@ -563,7 +563,7 @@ func (n *Node) level() int {
 	if n.cfg.ActiveMQ {
 		return 0
 	}
-	return cmp.Or(n.cfg.Level, network.AnyBrokerLevel)
+	return cmp.Or(n.cfg.Level, network.OldestLevel)
 }
 
 // IsPlain reports whether the broker is a Hopwire with a store, in which no setting keeps a

@@ -17,11 +17,9 @@ func TestQueriesAboutReachEndWithTheirNeed(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		queues, padding int
-		options         string // of the broker c
 	}{
-		{"long names", 1500, 3500, ""},
-		{"long names toward the last release", 1500, 3500, " level=7"},
-		{"100,000 queues", 100_000, 0, ""},
+		{"long names", 1500, 3500},
+		{"100,000 queues", 100_000, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.queues > 10_000 {
@@ -35,7 +33,9 @@ func TestQueriesAboutReachEndWithTheirNeed(t *testing.T) {
 					commands[strings.Fields(x.Command)[1]]++
 				}
 			})
-			play("broker a replay\nbroker b replay\nbroker c replay" + c.options + `
+			play(`broker a replay
+				broker b replay
+				broker c replay
 				link a=b name=ab ttl=1
 				link a=c name=ac ttl=1
 				link b=c name=bc ttl=1
@@ -68,7 +68,7 @@ func TestQueriesAboutReachEndWithTheirNeed(t *testing.T) {
 			if asked < c.queues || asked > 6*c.queues {
 				t.Errorf("%d queries for %d queues", asked, c.queues)
 			}
-			if ended := commands["reach-end"]; c.options == "" && ended != asked {
+			if ended := commands["reach-end"]; ended != asked {
 				t.Errorf("%d of %d queries have ended", ended, asked)
 			}
 			clear(commands)

@@ -306,7 +306,7 @@ func TestABrokerOutlivesDamagedCommandsAboutRetainedMessages(t *testing.T) {
 	for range 2000 {
 		chunk := slices.Clone(pick(m, chunks))
 		chunk[m.Rand().IntN(len(chunk))] = byte(m.Rand().IntN(256))
-		c := &network.Channel{Peer: "ID:x", Level: network.OldestLevel, Forwards: true, Receives: true,
+		c := &network.Channel{Peer: "ID:x", Forwards: true, Receives: true,
 			Out: deafPeer{}}
 		c.Terms.Routed = true
 		hub.Operate(func() {

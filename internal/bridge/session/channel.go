@@ -14,7 +14,7 @@ func (s *Session) openChannel() {
 	if s.hello.HopwireLevel == 0 {
 		return
 	}
-	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name, Level: s.hello.HopwireLevel,
+	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name,
 		Dialled: !s.accepted, As: s.principal, Out: s.link, Forwards: true, Receives: s.duplex,
 		Lender: lender{s}, AfterDemand: s.afterDemand, HasDemand: s.hasDemand,
 		AfterRoundTrip: s.afterRoundTrip, Address: s.Address(),
@@ -23,8 +23,7 @@ func (s *Session) openChannel() {
 	*terms = network.LinkTerms{Connector: o.Name, Dynamic: rules.Dynamic, Static: rules.Static,
 		Excluded: rules.Excluded, StaticBridge: o.StaticBridge, Routed: o.Routes(),
 		ConsumerTTL: o.ConsumerTTL, MessageTTL: o.MessageTTL, FollowDevices: o.FollowsDevices(),
-		InDoubtTimeout: o.InDoubtTimeout}
-	terms.FollowsAuto = o.FollowsDevicesAuto() && s.hello.HopwireLevel >= network.AnyBrokerLevel
+		FollowsAuto: o.FollowsDevicesAuto(), InDoubtTimeout: o.InDoubtTimeout}
 	s.channel.Carrier = carrier{s}
 	s.watchInput()
 	if !s.accepted && terms.HasLists() {

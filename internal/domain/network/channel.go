@@ -14,7 +14,6 @@ const SurveyPrefix = controlPrefix + "2 "
 type Channel struct {
 	Peer     message.BrokerID
 	PeerName string
-	Level    int         // the lower of both brokers' protocol levels
 	Dialled  bool        // this broker has opened the connection
 	Address  PeerAddress // where the link leads; set only if Forwards is true
 	// As is the local user whose permissions limit the link; nil means no limit.

@@ -10,8 +10,7 @@ import (
 const NoTimeout time.Duration = -1
 
 // UntilRetired is the default in-doubt timeout. Like NoTimeout it sets no time limit, but a broker
-// with a new store that replaces the peer releases the messages. It is stored as a duration, which
-// release 0.9.0 reads with the same effect.
+// with a new store that replaces the peer releases the messages. Stores contain this value.
 const UntilRetired = 100 * 365 * 24 * time.Hour
 
 // UnretirableTimeout replaces UntilRetired for a peer that hopwire retire does not know, such as

@@ -2,13 +2,9 @@ package network
 
 import "hopwire/internal/domain/message"
 
-// OldestLevel is the lowest protocol level of a Hopwire peer. It is that of release 0.9.0. A link
+// OldestLevel is the lowest protocol level of a Hopwire peer. It is that of release 0.10.0. A link
 // to ActiveMQ has level 0, and wire.Level is the level of this release.
-const OldestLevel = 7
-
-// AnyBrokerLevel is the protocol level from which brokers serve a client that may use any of them,
-// even without roamingClients. docs/contributing/bridge-protocol.md lists what it adds.
-const AnyBrokerLevel = 8
+const OldestLevel = 8
 
 // CheckLevel returns an error if a peer is a Hopwire broker below OldestLevel. Such a peer must not
 // be treated as ActiveMQ: it has read this broker's level, and would wait for answers about its
@@ -18,5 +14,5 @@ func CheckLevel(level int) error {
 		return nil
 	}
 	return message.Errorf(message.Protocol, "its release of Hopwire is too old (protocol level %d);"+
-		" upgrade that broker to 0.9.0 first, or stop all brokers and upgrade them together", level)
+		" upgrade that broker to 0.10.0 first, or stop all brokers and upgrade them together", level)
 }

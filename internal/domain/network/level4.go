@@ -37,7 +37,7 @@ type LinkTerms struct {
 	// FollowDevices means that an MQTT client id is the same device on both sides.
 	FollowDevices bool
 	// FollowsAuto means that followDevices is "auto" and that the connector has no list but Excluded.
-	// A session then crosses unless Excluded matches one of its filters. It needs AnyBrokerLevel.
+	// A session then crosses unless Excluded matches one of its filters.
 	FollowsAuto bool `json:",omitempty"`
 	// InDoubtTimeout is positive or NoTimeout. Only the side that forwards knows it.
 	InDoubtTimeout time.Duration `json:"-"`

@@ -57,8 +57,6 @@ type KnownPeer struct {
 	// EmptiedAt is when a broker with a previously unknown store took the peer's name. It is zero
 	// unless Cause is Replaced, and is not kept across a restart.
 	EmptiedAt time.Time
-	// IsOlder means that the peer's last link was below AnyBrokerLevel.
-	IsOlder bool
 }
 
 // IsExpected reports whether a peer whose bridge has been down for some time is expected back. One

@@ -128,7 +128,7 @@ func TestByDefaultOnlyANewLastingSubscriptionWaitsAndASilentPeerDelaysItOnce(t *
 		}
 		return c.side.w.Now() - start
 	}
-	for peer, waits := range map[string]bool{"": true, "level=7": false, "activemq": false} {
+	for peer, waits := range map[string]bool{"": true, "activemq": false} {
 		s := started(t, "broker a\nbroker b "+peer+"\nlink a=b ttl=1")
 		s.w.Delay("a", "b", delay)
 		c := connected(t, s, "A", "a")

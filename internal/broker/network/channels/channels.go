@@ -155,7 +155,6 @@ func (t *Table) Open(c *network.Channel, perms *access.Permissions) {
 		l.heardBytes = out.WatchInput()
 	}
 	t.directory.ChannelOpened(c.Peer, c.PeerName, l.Trusted)
-	t.directory.NoteLevel(c.Peer, c.Level)
 	t.all = append(t.all, l)
 	t.byChannel[c] = l
 	t.byPeer[c.Peer] = append(t.byPeer[c.Peer], l)

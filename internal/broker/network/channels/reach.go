@@ -189,7 +189,7 @@ func (d *Distances) keepSource(l *Link) {
 	if i := slices.Index(d.sources, l); i >= 0 {
 		d.sources[i] = &Link{Permissions: l.Permissions, table: d.t,
 			Channel: &network.Channel{Peer: l.Peer, PeerName: l.PeerName, Terms: l.Terms, Receives: true,
-				Level: l.Level, Dialled: l.Dialled, Closed: true},
+				Dialled: l.Dialled, Closed: true},
 			reach: linkReach{standingQueries: standingQueries{asked: l.reach.asked},
 				peerCarriesAll: l.reach.peerCarriesAll, peerSince: l.reach.peerSince}}
 	}
@@ -233,15 +233,7 @@ func (l *Link) MayReach(origin Origin, queue message.Destination) bool {
 
 func (l *Link) firstQuery(origin Origin, queue message.Destination) reachQuery {
 	origin.Since = l.table.Distances.sinceOfAll[origin.ID]
-	return l.adapt(reachQuery{Origin: origin, Queue: queue.Name, MaxHops: maxReachHops})
-}
-
-// adapt removes from a query what the peer would not repeat in its answer.
-func (l *Link) adapt(q reachQuery) reachQuery {
-	if l.Level < network.AnyBrokerLevel {
-		q.Origin.Since = 0
-	}
-	return q
+	return reachQuery{Origin: origin, Queue: queue.Name, MaxHops: maxReachHops}
 }
 
 // answer sends the result of a peer's query, if that has changed.
@@ -290,13 +282,13 @@ func (d *Distances) isReached(q reachQuery, asker *Link) bool {
 		case !isOrigin:
 			others = append(others, l)
 		case l.mayBeRemoved(q.Origin):
-		case l.askReach(l.adapt(next)), l.Closed && l.reach.peerCarriesAll:
+		case l.askReach(next), l.Closed && l.reach.peerCarriesAll:
 			return true
 		}
 	}
 	return slices.ContainsFunc(others, func(l *Link) bool {
 		next, _ := q.before(&l.Terms)
-		return l.askReach(l.adapt(next))
+		return l.askReach(next)
 	})
 }
 

@@ -37,7 +37,7 @@ func (d *Distances) handleRemovals() {
 }
 
 func (d *Distances) sendSince(l *Link) {
-	if !l.Forwards || l.Terms.Routed || l.Level < network.AnyBrokerLevel {
+	if !l.Forwards || l.Terms.Routed {
 		return
 	}
 	if d.since == 0 {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // This file keeps the queries of reach.go for as long as they are needed.
@@ -23,9 +22,6 @@ const (
 	// maxStandingBytes limits the standing queries in each direction of a link, to some 500,000. A
 	// further query is asked when others have ended.
 	maxStandingBytes = 64 << 20
-	// A peer below network.AnyBrokerLevel ends no query. Both ends of its link forget all queries
-	// whenever they have exchanged forgetAfterBytes of them.
-	forgetAfterBytes = 2 << 20
 )
 
 // standingQueries is the part of a Link that belongs to this file.
@@ -33,8 +29,6 @@ type standingQueries struct {
 	asked map[reachQuery]*ownQuery
 	// askedBytes and answeredBytes are the sizes of the standing queries of this broker and the peer.
 	askedBytes, answeredBytes int
-	// sentBytes and round follow the table of a peer that forgets; see forgetAfterBytes.
-	sentBytes, round int
 }
 
 // ownQuery is a query that this broker has sent.
@@ -42,7 +36,6 @@ type ownQuery struct {
 	reachQuery
 	link      *Link
 	bytes     int
-	round     int // standingQueries.round when it was sent
 	isReached bool
 	isUsed    bool // its answer has been read since the last sweep
 	// wasAwaited and isOverdue are the state of Link.AwaitsReach.
@@ -74,8 +67,6 @@ func (q reachQuery) encode() string {
 	return string(body)
 }
 
-func (l *Link) endsQueries() bool { return l.Level >= network.AnyBrokerLevel }
-
 func (d *Distances) queriesAbout(queue string) *queueQueries {
 	all := d.queries[queue]
 	if all == nil {
@@ -105,17 +96,10 @@ func (l *Link) askReach(q reachQuery) bool {
 		all.mustAskAgain = true
 		return false
 	}
-	if !l.endsQueries() {
-		if r.sentBytes > forgetAfterBytes {
-			r.sentBytes = 0
-			r.round++
-		}
-		r.sentBytes += len(body)
-	}
 	if r.asked == nil {
 		r.asked = map[reachQuery]*ownQuery{}
 	}
-	asked := &ownQuery{reachQuery: q, link: l, bytes: len(body), round: r.round, isUsed: true}
+	asked := &ownQuery{reachQuery: q, link: l, bytes: len(body), isUsed: true}
 	r.asked[q] = asked
 	r.askedBytes += len(body)
 	all.own = append(all.own, asked)
@@ -130,9 +114,6 @@ func (d *Distances) onReachQuery(l *Link, body string) (valid bool) {
 	}
 	if q.MaxHops > maxReachHops || q.Distance < 0 || q.Distance > maxReachHops {
 		return false
-	}
-	if !l.endsQueries() && l.reach.answeredBytes > forgetAfterBytes {
-		d.dropQueriesOf(l)
 	}
 	if l.reach.answeredBytes+len(body) > maxStandingBytes {
 		return false
@@ -184,17 +165,15 @@ func (d *Distances) answerAbout(queue string) {
 	}
 }
 
-// dropQueriesOf forgets the queries that a peer has sent over a link. If the link has closed, it
-// also stops tracking this broker's queries there, whose answers stay with the link.
+// dropQueriesOf forgets the queries that a peer has sent over a link that has closed. It also stops
+// tracking this broker's queries there, whose answers stay with the link.
 func (d *Distances) dropQueriesOf(l *Link) {
 	if l.reach.answeredBytes == 0 && len(l.reach.asked) == 0 {
 		return
 	}
 	for _, queue := range slices.Sorted(maps.Keys(d.queries)) {
 		all := d.queries[queue]
-		if l.Closed {
-			all.own = slices.DeleteFunc(all.own, func(x *ownQuery) bool { return x.link == l })
-		}
+		all.own = slices.DeleteFunc(all.own, func(x *ownQuery) bool { return x.link == l })
 		all.dropOfPeers(func(x *peerQuery) bool { return x.link == l })
 	}
 }
@@ -228,9 +207,7 @@ func (all *queueQueries) endOwn(ends func(*ownQuery) bool) {
 		if len(r.asked) == 0 {
 			r.asked = nil // An empty map keeps its memory.
 		}
-		if x.link.endsQueries() {
-			x.link.Send(endReachCommand, x.encode())
-		}
+		x.link.Send(endReachCommand, x.encode())
 		return true
 	})
 }
@@ -250,12 +227,9 @@ func (d *Distances) sweep() {
 		hasMessages := d.HasMessages(queue)
 		all.isPaused = false
 		all.endOwn(func(x *ownQuery) bool {
-			// The peer has forgotten the query, so it would never report that its denial has ended.
-			isForgotten := x.round != x.link.reach.round && !x.isReached
-			all.mustAskAgain = all.mustAskAgain || isForgotten
 			isNeeded := x.isRelayed() || x.isUsed || hasMessages
 			x.isUsed = false
-			return isForgotten || !isNeeded
+			return !isNeeded
 		})
 		if all.mustAskAgain {
 			all.mustAskAgain = false

@@ -34,8 +34,6 @@ type command struct {
 	Markers []uint64 `json:"markers,omitempty"`
 	// HasSameAsked means that Question.Asked is omitted, as it equals that of the link's last query.
 	HasSameAsked bool `json:"same,omitempty"`
-	// OlderHops is the sender's distance from the nearest broker of level 7, or 0 (levels.go).
-	OlderHops *int `json:"older,omitempty"`
 
 	answeredQueue string // the queue that Answer is about; it is not sent
 }
@@ -105,8 +103,6 @@ type neighbour struct {
 	wasAsked bool // this broker has sent it a query
 	// askedIn and askedOut are the Asked lists of the last queries from the neighbour and to it.
 	askedIn, askedOut []message.BrokerID
-	// olderHopsIn and olderHopsOut are the last OlderHops from the neighbour and to it.
-	olderHopsIn, olderHopsOut int
 }
 
 func queueNamed(name string) message.Destination {
@@ -150,7 +146,7 @@ func (t *Table) linkOpened(l *channels.Link) {
 	t.neighbours = append(t.neighbours, n)
 	t.byLink[l] = n
 	t.send(n, command{KnowsParts: true})
-	t.noteLevel(n)
+	t.reviewDefaultOwners()
 }
 
 func (t *Table) linkClosed(l *channels.Link) {
@@ -161,7 +157,7 @@ func (t *Table) linkClosed(l *channels.Link) {
 	}
 	delete(t.byLink, l)
 	lists.Remove(&t.neighbours, n)
-	t.reviewLevels()
+	t.reviewDefaultOwners()
 	t.noteRelink(nil)
 	for _, v := range n.awaitedBy {
 		if o := t.find(v.queue); o != nil && v.question.Asker == o.self() {
@@ -195,8 +191,6 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		t.noteRelink(nil)
 	}
 	switch {
-	case x.OlderHops != nil:
-		t.hearOfOlder(n, *x.OlderHops)
 	case x.IsRelinked:
 		// A broker sends IsRelinked only to brokers that have queried it. A peer without a permission for
 		// any queue with groups is never queried, and must not end the send grants of those queues.

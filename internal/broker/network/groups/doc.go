@@ -59,7 +59,7 @@
 // A queue with a group lease has owners, and follows rules 2 and 3. With roamingClients and an
 // exclusive consumer, all its messages are one group.
 //
-// A queue has a lease even without a setting, unless the network has an older broker (levels.go).
+// A queue has a lease even without a setting, if the broker has a peer (default_owners.go).
 // That default costs less: its censuses spare some brokers (sparing.go), consumers advertise no
 // groups, a failed link holds up only the groups behind it, and outsiders get their share.
 //

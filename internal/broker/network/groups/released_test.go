@@ -17,7 +17,6 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		"sightings":[{"group":3, "holds":true, "oldest":[0, 4], "next":"c", "unwanted":true,
 			"paused":true}],
 		"consumers":true, "leftovers":true, "busy":true}], "incomplete":true}}`)
-	golden.JSON[command](t, `{"clock":1, "older":0}`)
 	golden.JSON[command](t, `{"clock":1, "id":2, "queue":"Q", "question":{"asker":"a", "groups":[3],
 		"asked":["a"], "sparing":true, "opens":[{"group":3, "stamp":4}]}}`)
 	golden.JSON[command](t, `{"clock":1, "id":2, "answer":{"reports":[{"broker":"b",

@@ -45,7 +45,6 @@ type Table struct {
 	spans   dest.Attachment[spanKeeper]
 
 	flood
-	levels
 	linkOpenedAt  orderTime
 	linkChangedAt time.Duration
 }
@@ -57,17 +56,16 @@ func New(d Deps, storedClock []byte) *Table {
 		assignsTimes: d.Runtime.Roaming || storedClock != nil, dormant: map[*dest.Destination]bool{},
 		stopped: map[string][]*stoppedBroker{}, flood: newFlood(), linkChangedAt: d.Runtime.Started,
 		spans: dest.NewAttachment[spanKeeper](d.Dests)}
-	t.olderPeers = map[message.BrokerID]bool{}
 	d.Channels.Handle(commandKind, t.onCommand)
 	d.Channels.Opened.Add(t.linkOpened)
 	d.Channels.Closed.Add(t.linkClosed)
 	d.Dests.Events.Removed.Add(func(d *dest.Destination) { delete(t.dormant, d) })
-	d.Channels.Directory().Retired.Add(func(network.KnownPeer) { t.reviewLevels() })
+	d.Channels.Directory().Retired.Add(func(network.KnownPeer) { t.reviewDefaultOwners() })
 	return t
 }
 
 // Start is called when the directory of peers has been restored, before any client connects.
-func (t *Table) Start() { t.reviewLevels() }
+func (t *Table) Start() { t.reviewDefaultOwners() }
 
 func orderOf(d *dest.Destination) *order {
 	o, _ := d.Queue.Order().(*order)

@@ -88,14 +88,13 @@ func (x *Exchange) linksAboutSends(question network.Control) (links []*channels.
 // isHub reports whether the broker has too many peers to ask them all.
 func (x *Exchange) isHub() bool { return x.peers.Counted() > network.MaxInquiryHops }
 
-// sharersOf returns the neighbours of network.AnyBrokerLevel that are away, or whose links carry a
-// destination or the copies that its rules make.
+// sharersOf returns the neighbours that are away, or whose links carry a destination or the copies
+// that its rules make.
 func (x *Exchange) sharersOf(to message.Destination) (all []message.BrokerID) {
 	names := append(x.dests.Expand(to), to)
 	carries := func(l *channels.Link) bool { return slices.ContainsFunc(names, l.Terms.Permits) }
 	for _, p := range x.peers.Peers(network.PeerLinked, network.PeerAway) {
-		isShared := p.State == network.PeerAway || slices.ContainsFunc(x.channels.To(p.ID), carries)
-		if isShared && !p.IsOlder {
+		if p.State == network.PeerAway || slices.ContainsFunc(x.channels.To(p.ID), carries) {
 			all = append(all, p.ID)
 		}
 	}

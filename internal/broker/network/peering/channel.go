@@ -13,7 +13,7 @@ func (b *Inbound) openChannel() {
 	c := b.conn
 	if c.IsHopwire() && b.isOneWay() && !strings.HasPrefix(string(c.Peer.ID), network.DrainPrefix) {
 		b.channel = &network.Channel{Peer: c.Peer.ID, PeerName: c.Peer.Name,
-			Level: c.Remote.HopwireLevel, As: new(c.Principal), Out: c.Out, Receives: true}
+			As: new(c.Principal), Out: c.Out, Receives: true}
 	}
 }
 

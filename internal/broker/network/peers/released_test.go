@@ -31,6 +31,9 @@ func TestTheRecordsOfPeersKeepTheirForm(t *testing.T) {
 		"neighbour/id/ID:c": "c",
 		"neighbour/state/ID:c": `{"version":1,"peer":true,"name":"c","awaySince":5000,` +
 			`"cause":"removed","latest":{"time":6000,"retired":true}}`,
+		// 0.10.0 has marked it as a broker of 0.9.0.
+		"neighbour/id/ID:d":    "d",
+		"neighbour/state/ID:d": `{"version":1,"peer":true,"name":"d","awaySince":5000,"older":true}`,
 	} {
 		records = append(records, store.Record{Key: key, Value: []byte(value)})
 	}
@@ -40,6 +43,7 @@ func TestTheRecordsOfPeersKeepTheirForm(t *testing.T) {
 		{ID: "ID:a", Name: "a", State: network.PeerAway, AwaySince: time.UnixMilli(5000)},
 		{ID: "ID:b", Name: "b", State: network.PeerRetired, Cause: network.Removed},
 		{ID: "ID:c", Name: "c", State: network.PeerAway, AwaySince: time.UnixMilli(9000)},
+		{ID: "ID:d", Name: "d", State: network.PeerAway, AwaySince: time.UnixMilli(5000)},
 		{ID: "ID:shop-1", Name: "shop", State: network.PeerAway, AwaySince: time.UnixMilli(9000)},
 	}
 	if got := d.Peers(network.PeerAway, network.PeerRetired); !reflect.DeepEqual(got, want) {

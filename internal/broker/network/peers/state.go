@@ -57,8 +57,6 @@ type rowRecord struct {
 	Cause     network.RetireCause `json:"cause,omitempty"` // "" unless it is retired
 	// Latest is the latest news of it. Its ID is not stored.
 	Latest News `json:"latest,omitzero"`
-	// IsOlder means that its last link was below network.AnyBrokerLevel.
-	IsOlder bool `json:"older,omitempty"`
 }
 
 // state may be called on nil.
@@ -75,8 +73,7 @@ func (r *row) state() network.PeerState {
 }
 
 func (r *row) snapshot() network.KnownPeer {
-	p := network.KnownPeer{ID: r.id, Name: r.Name, State: r.state(), Cause: r.Cause,
-		IsOlder: r.IsOlder}
+	p := network.KnownPeer{ID: r.id, Name: r.Name, State: r.state(), Cause: r.Cause}
 	if p.State == network.PeerAway {
 		p.AwaySince = time.UnixMilli(r.AwaySince)
 	}
@@ -230,15 +227,6 @@ func (d *Directory) ChannelOpened(peer message.BrokerID, name string, isTrusted 
 	}
 }
 
-// NoteLevel records the protocol level of a link that ChannelOpened has recorded.
-func (d *Directory) NoteLevel(peer message.BrokerID, level int) {
-	isOlder := level < network.AnyBrokerLevel
-	if r := d.rows[peer]; r != nil && r.IsOlder != isOlder {
-		r.IsOlder = isOlder
-		d.store(r)
-	}
-}
-
 func (d *Directory) setName(r *row, name string) {
 	if d.lastByName[r.Name] == r {
 		delete(d.lastByName, r.Name)
@@ -339,7 +327,7 @@ func (d *Directory) reviewAway() {
 // store writes the rowRecord of a row, or deletes it if the record of the name says as much.
 func (d *Directory) store(r *row) {
 	key := rowPrefix + string(r.id)
-	r.isStored = r.AwaySince != 0 || r.Latest.Time != 0 || r.IsOlder
+	r.isStored = r.AwaySince != 0 || r.Latest.Time != 0
 	if !r.isStored {
 		d.deleteRecord(key)
 		return

@@ -45,10 +45,8 @@ type command struct {
 	Hops int                `json:"hops,omitempty"` // the lowest reach of the links so far
 	// Reads has the readable topics of each link on the path whose user may not read all topics.
 	Reads [][]string `json:"reads,omitempty"`
-	// Excluded has the exclusions of the links on the path, and HasMetOlder says that one of those
-	// links is below network.AnyBrokerLevel (excluded.go).
-	Excluded    policy.List `json:"excluded,omitempty"`
-	HasMetOlder bool        `json:"older,omitempty"`
+	// Excluded has the exclusions of the links on the path (excluded.go).
+	Excluded policy.List `json:"excluded,omitempty"`
 	// HasMetAuto says that a link on the path has followDevices="auto".
 	HasMetAuto bool `json:"auto,omitempty"`
 
@@ -68,7 +66,7 @@ type Route struct {
 	// Flooded means that the claim was for all brokers, and not an answer to this broker.
 	Flooded bool
 	// MayJoinTwins means that one MQTT client id may be two devices at the ends of the route: a link
-	// has followDevices="auto", and no broker is below network.AnyBrokerLevel.
+	// has followDevices="auto".
 	MayJoinTwins bool
 	// Link is the link on which a session message arrived. Parallel links can reorder such messages.
 	Link     *channels.Link
@@ -79,7 +77,7 @@ type Route struct {
 
 func (x *command) route() Route {
 	return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads, excluded: x.Excluded,
-		MayJoinTwins: x.HasMetAuto && !x.HasMetOlder, hops: x.Hops}
+		MayJoinTwins: x.HasMetAuto, hops: x.Hops}
 }
 
 // Broker returns the broker at the end of the route.
@@ -144,7 +142,7 @@ func (n *neighbour) mayCross(x *command) bool {
 		return true
 	}
 	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer) &&
-		n.keepsExclusions(x) && n.mayHearOfNamesake(x.Claim)
+		n.mayHearOfNamesake(x.Claim)
 }
 
 // linkTo returns the newest link to a peer, or nil. Answers use it, so that they stay in order.

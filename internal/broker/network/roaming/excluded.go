@@ -5,7 +5,6 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 )
 
@@ -59,20 +58,7 @@ func common(a, b policy.List) (both policy.List) {
 // noteExclusions records in a command the link over which it has arrived.
 func (n *neighbour) noteExclusions(x *command) {
 	x.Excluded = append(x.Excluded, n.exclusions()...)
-	x.HasMetOlder = x.HasMetOlder || (n.scope == Devices && n.isOlder())
 	x.HasMetAuto = x.HasMetAuto || (n.scope == Devices && n.Terms.FollowsAuto)
-}
-
-func (n *neighbour) isOlder() bool { return n.Level < network.AnyBrokerLevel }
-
-// keepsExclusions reports whether a command may cross the link without losing an exclusion. A
-// broker below network.AnyBrokerLevel would ignore them, so no path has both such a broker and an
-// exclusion. That holds in both directions, because the answers take the same path back.
-func (n *neighbour) keepsExclusions(x *command) bool {
-	if n.isOlder() {
-		return len(x.Excluded) == 0
-	}
-	return !x.HasMetOlder || len(n.exclusions()) == 0
 }
 
 // Excludes reports whether a link on the way excludes any of the destinations that d matches.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // MaxFormerLogins limits Namesake.Former.
@@ -70,14 +69,8 @@ func (w *Network) ConnectTimeAt(wall int64) ConnectTime {
 	return w.timeAt(ConnectTime(wall + w.ClockLeadMs()))
 }
 
-// HasCurrentPeer reports whether a peer of network.AnyBrokerLevel is linked, or is expected back.
-func (w *Network) HasCurrentPeer() bool {
-	if w.joined || !w.Directory().AnyCounts() {
-		return w.joined
-	}
-	return slices.ContainsFunc(w.Directory().Peers(network.PeerLinked, network.PeerAway),
-		func(p network.KnownPeer) bool { return !p.IsOlder })
-}
+// HasPeer reports whether a peer has been linked in this scope, or any peer is linked or away.
+func (w *Network) HasPeer() bool { return w.joined || w.Directory().AnyCounts() }
 
 // Copier copies the messages of a durable subscription to a namesake on another broker.
 type Copier interface {

@@ -6,7 +6,6 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // Scope says whose state a Network carries. It is also the kind of the network's commands on a
@@ -33,12 +32,8 @@ func (s Scope) reachOf(l *channels.Link) int {
 		if !t.FollowDevices && !t.FollowsAuto {
 			return 0
 		}
-	case Clients, Durables:
+	case Clients, Durables, Demand, Failover:
 		if t.StaticBridge {
-			return 0
-		}
-	case Demand, Failover:
-		if t.StaticBridge || l.Level < network.AnyBrokerLevel {
 			return 0
 		}
 	}
@@ -96,8 +91,7 @@ func (w *Network) AwaitPeers(linked func()) (waits bool) {
 // its first link.
 func (w *Network) AwaitAnyPeer(linked func()) (waits bool) {
 	isNew := w.scope == Clients && w.Directory().MayHaveUnknownPeers()
-	isAway := w.Directory().AnyAway() && (w.scope != Failover || w.HasCurrentPeer())
-	return (isNew || isAway) && w.awaitLinks(linked)
+	return (isNew || w.Directory().AnyAway()) && w.awaitLinks(linked)
 }
 
 func (w *Network) awaitLinks(linked func()) (waits bool) {

@@ -18,7 +18,7 @@ import (
 //   - each peer that one of its connectors is dialling for the first time;
 //   - the brokers whose subscriptions a neighbour cannot pass on (command.Others);
 //   - with roamingClients, at least one peer, because a broker with an empty disk may only be
-//     dialled. Without that setting, peers below network.AnyBrokerLevel do not count.
+//     dialled.
 //
 // A virtual topic's queues have arrived by then, because a peer sends them when the link opens.
 //
@@ -135,9 +135,6 @@ func (w *Network) findAwaited() string {
 	var names []string
 	for _, p := range directory.Peers(network.PeerLinked, network.PeerAway) {
 		hasDemand, forwards := heard[p.ID]
-		if w.scope == Demand && p.IsOlder {
-			continue
-		}
 		if !hasDemand && (forwards || !w.onlySends(p)) {
 			names = append(names, p.Name)
 		}

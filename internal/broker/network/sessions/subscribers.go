@@ -223,7 +223,7 @@ func (t *Subscribers) adoptDurable(d *dest.Durable) *session {
 
 // Follows reports whether Fetch may have something to do for a subscription of a connection.
 func (t *Subscribers) Follows(c *conn.Conn, name string) bool {
-	isAlone := t.needsProof() && !t.network.HasCurrentPeer()
+	isAlone := t.needsProof() && !t.network.HasPeer()
 	if isAlone && len(t.byClientID) == 0 {
 		return false
 	}

@@ -12,7 +12,6 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 
@@ -290,8 +289,7 @@ func (t *homes) tellAll(l *channels.Link) {
 
 // tell sends a statement, if the peer's messages may reach the statement's broker through this one.
 func (t *homes) tell(l *channels.Link, name string, h home) {
-	isOtherBroker := l.Level >= network.AnyBrokerLevel && l.Peer != h.Broker
-	if !isOtherBroker || len(spansBefore(h.Spans, l)) == 0 || !mayTell(l, queueNamed(name)) {
+	if l.Peer == h.Broker || len(spansBefore(h.Spans, l)) == 0 || !mayTell(l, queueNamed(name)) {
 		return
 	}
 	u := homeUpdate{Name: name, home: h, Selectors: t.dests.CachedSelectors(name)}
