@@ -113,7 +113,7 @@ var released = []string{
 	`hopwire/4 failover .{"role":"listed"}`,
 	`hopwire/4 virtual-home {"name":"Consumer.A.VirtualTopic.T","broker":"ID:x","time":#,` +
 		`"spans":[{"maxHops":64}]}`,
-	`hopwire/4 groups .{"clock":#,"parts":true}`,
+	`hopwire/4 groups .{"clock":#}`,
 	"hopwire/4 retained # # 0 H\x00",
 	"hopwire/4 retained # # 0 S\x00",
 	"hopwire/4 retained # # 0 W\x06config",

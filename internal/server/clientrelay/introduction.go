@@ -28,8 +28,6 @@ type introduction struct {
 	Certificates [][]byte       `json:"certificates,omitempty"` // in DER, leaf first
 	// Failure says why the client's TLS handshake has failed. The master only records that.
 	Failure string `json:"failure,omitempty"`
-	// Answers is always set. Only release 0.9.0 reads it.
-	Answers bool `json:"answers,omitempty"`
 	// Question is set by a master that asks the slave about the input of this client.
 	Question bool `json:"question,omitempty"`
 }
@@ -51,7 +49,7 @@ const (
 )
 
 func introductionOf(connector string, client *transport.Conn) *introduction {
-	in := &introduction{Connector: connector, TLS: client.Encrypted(), Answers: true}
+	in := &introduction{Connector: connector, TLS: client.Encrypted()}
 	in.Address, _ = netip.ParseAddrPort(client.RemoteAddr().String()) // it is a TCP address
 	for _, c := range client.PeerCertificates() {
 		in.Certificates = append(in.Certificates, c.Raw)

@@ -22,14 +22,12 @@ const (
 // command is the JSON of a command. Without an ID, it only shows that the sender answers censuses
 // and is responsive. With an ID but neither a query nor an answer, it is a marker (flood.go).
 type command struct {
-	Clock    orderTime `json:"clock"`
-	ID       uint64    `json:"id,omitempty"`
-	Queue    string    `json:"queue,omitempty"`
-	Question *question `json:"question,omitempty"`
-	Answer   *answer   `json:"answer,omitempty"`
-	// KnowsParts is set in the first command on a link. Only release 0.9.0 reads it.
-	KnowsParts bool `json:"parts,omitempty"`
-	IsRelinked bool `json:"relinked,omitempty"` // a link has opened or closed somewhere
+	Clock      orderTime `json:"clock"`
+	ID         uint64    `json:"id,omitempty"`
+	Queue      string    `json:"queue,omitempty"`
+	Question   *question `json:"question,omitempty"`
+	Answer     *answer   `json:"answer,omitempty"`
+	IsRelinked bool      `json:"relinked,omitempty"` // a link has opened or closed somewhere
 	// Markers are the IDs of censuses that the sender announces without asking (markers.go).
 	Markers []uint64 `json:"markers,omitempty"`
 	// HasSameAsked means that Question.Asked is omitted, as it equals that of the link's last query.
@@ -53,7 +51,7 @@ type question struct {
 	// IsNarrow means that the query goes only toward the brokers that have a part in the queue.
 	IsNarrow bool `json:"narrow,omitempty"`
 	// Stalls are the messages at which idle subscribers wait for another broker's unread blocks.
-	Stalls []groupTime `json:"stalls,omitzero"`
+	Stalls []groupTime `json:"stalls,omitempty"`
 	// Selectors are the hashed selectors of the asker's consumers, by which a broker can tell that its
 	// route to the asker is outdated.
 	Selectors []selectorHash `json:"selectors,omitempty"`
@@ -145,7 +143,7 @@ func (t *Table) linkOpened(l *channels.Link) {
 	n := &neighbour{Link: l}
 	t.neighbours = append(t.neighbours, n)
 	t.byLink[l] = n
-	t.send(n, command{KnowsParts: true})
+	t.send(n, command{}) // the peer learns that this broker answers censuses
 	t.reviewDefaultOwners()
 }
 

@@ -289,7 +289,6 @@ func (t *Table) finish(v *visit) {
 		own.HasOwners = v.question.IsSparing && d.LeasesGroups()
 	}
 	own.HasNoPart = len(own.Sightings) == 0 && t.givesUpPart(d)
-	own.Grants = true
 	own.Refused = v.refused
 	v.answer.Reports = append(v.answer.Reports, own)
 	v.done(&v.answer)

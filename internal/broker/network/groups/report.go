@@ -39,8 +39,7 @@ type report struct {
 	// HasNoPart means that the broker need not be asked again until it begins a census itself.
 	HasNoPart bool `json:"idle,omitempty"`
 
-	// Grants means that the broker agrees to the send grants that the asker claims, except Refused.
-	Grants  bool  `json:"grants,omitempty"`
+	// Refused are the send grants that the asker claims and does not get. It gets the others.
 	Refused []key `json:"refused,omitempty"`
 	// Unannounced has an order time for each of the broker's send grants. Before that time, the broker
 	// may have confirmed messages without a census.

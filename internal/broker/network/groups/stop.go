@@ -73,7 +73,7 @@ func (t *Table) AnnounceStop(done func()) {
 		left++
 		// Send Kept even if it is empty, to replace what other brokers remember of an earlier stop.
 		t.beginFlood(d.Name.Name,
-			&question{IsOneGroup: o.isOneGroup, Stalls: []groupTime{}, Kept: o.keptGroups()}, end)
+			&question{IsOneGroup: o.isOneGroup, Kept: o.keptGroups()}, end)
 	}
 	end(nil)
 }

@@ -324,8 +324,7 @@ func (o *order) countWaits(askedAt orderTime, sinceLast time.Duration) {
 
 // stalls returns the messages at which idle subscribers wait for another broker's unread blocks. A
 // subscriber that is getting other messages can wait until that broker reads the blocks anyway.
-func (o *order) stalls() []groupTime {
-	all := []groupTime{}
+func (o *order) stalls() (all []groupTime) {
 	isUnread := func(s sighting) bool { return s.IsUnread }
 	for _, c := range o.dest.Queue.Cursors() {
 		for p := range c.Deferred() {

@@ -63,7 +63,6 @@ type report struct {
 	Successor    string        `json:"successor,omitempty"`    // Succession.By, if it is superseded
 
 	workReport
-	Probes bool `json:"probes,omitempty"` // always set; only release 0.9.0 reads it
 	// FaultHandOver is to Member.faultHandOvers what SlowHandOver is to those for a slow disk.
 	FaultHandOver int `json:"faultHandOver,omitempty"`
 }
@@ -117,7 +116,6 @@ func (m *Member) ownReport() report {
 		Starting:     m.starting(),
 		Unheard:      m.unheard(),
 		workReport:   m.work.summary,
-		Probes:       true,
 		SlowWriteMs:  m.disk.meter.Slow(m.env.Mono()).Milliseconds(),
 		Readiness:    m.host.Readiness(),
 		Differs:      m.difference.lasting(m.env.Mono()),
