@@ -84,7 +84,6 @@ function applyInJob(action: Verb, scope: Scope, { field, progress, signal }: Job
       `${count(sofar.examined)} of ${count(sofar.total)} examined, ${count(sofar.done)} done`,
     );
   progress(0, "Starting");
-  // A broker of 0.9.0 refuses the options that it does not know, so unused ones are left out.
   const options = {
     to: field("to") || undefined,
     rate: Number(field("rate")) || undefined,

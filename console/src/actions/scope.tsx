@@ -78,7 +78,7 @@ export function rowsScope(
     const entries = rows.map((row) => `${row.entry ?? ""}:${row.broker}`);
     return { conditions: { ...source, ids, entries }, broker, count: rows.length, reached };
   }
-  const entries = rows.flatMap(({ entry }) => entry ?? []); // a broker of 0.9.0 has none
+  const entries = rows.flatMap(({ entry }) => entry ?? []);
   return {
     conditions: { ...source, ids, entries: entries.length > 0 ? entries : undefined },
     broker: reached.length > 0 ? remote(reached[0]) : broker,

@@ -8,7 +8,7 @@ import type { DestinationDetail, Uses } from "./schema";
 /** mayAct means that the operator may change at least some destinations. */
 export const mayAct = computed(() => mayChange.value || !!session.value?.operator);
 
-/** usesOf goes by the operator's role if the broker has not said, as one of 0.9.0 does not. */
+/** usesOf goes by the operator's role if no destination says what the operator may do. */
 export const usesOf = (destination?: Pick<DestinationDetail, "may">): Uses =>
   destination?.may ?? { read: true, send: mayChange.value, manage: mayChange.value };
 

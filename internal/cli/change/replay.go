@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 
 	"hopwire/internal/cli/target"
@@ -17,13 +16,11 @@ func consumedCutoffs(ctx context.Context, brokers []*target.Broker, queue string
 	all := cutoffs{}
 	for _, a := range brokers {
 		d, err := allbrokers.Get[operate.Destination](ctx, a, "/destination", url.Values{"name": {queue}})
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case d.Kept != nil:
+		}
+		if d.Kept != nil {
 			all[a] = d.Kept.Cutoff
-		case d.Kind == operate.Queue:
-			return nil, fmt.Errorf("broker %s: %w", a.Name, operate.ErrCannotKeep)
 		}
 	}
 	return all, nil

@@ -121,8 +121,6 @@ func (m *managedBrowse) browseQueues(ctx context.Context, queues []*client.Desti
 			terminal.Fprintln(m.summaries, m.missing(q))
 		case message.KindOf(err) == message.NotFound:
 			return errors.New(m.missing(q))
-		case errors.Is(err, operate.ErrCannotKeep):
-			return fmt.Errorf("broker %s: %w", m.entry.Name, err)
 		case err != nil:
 			return err
 		}
@@ -237,9 +235,6 @@ func (m *managedBrowse) count(ctx context.Context, queue string) error {
 	r := m.request(queue, m.selector(), m.filter)
 	found, err := allbrokers.Follow[allbrokers.SearchResult](ctx, m.entry,
 		"/all/messages/search?local=true&"+r.Query().Encode(), nil, func(*allbrokers.SearchResult) {})
-	if err == nil {
-		err = r.CheckScope(found.Scope)
-	}
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -54,8 +53,6 @@ type broker struct {
 	caller    *Caller
 	// identified is set once a response has shown that the address belongs to this broker.
 	identified atomic.Bool
-	// obeys is set once a response has shown that the broker obeys LimitsHeader.
-	obeys atomic.Bool
 }
 
 // Open implements API.
@@ -86,11 +83,6 @@ func (b *broker) send(ctx context.Context, path string, body []byte, accept stri
 		if err := b.ping(ctx); err != nil {
 			return nil, err
 		}
-	}
-	// If its port has no users, a broker that ignores the limits takes anybody for an administrator.
-	isChange := body != nil && path != DescribePath
-	if isChange && manage.LimitsOf(ctx) != nil && !b.isLocal && !b.obeys.Load() {
-		return nil, errIgnoresLimits
 	}
 	watched, cancel := context.WithCancelCause(ctx)
 	watch := time.AfterFunc(pingPeriod, func() { cancel(b.awaitSilence(watched)) })
@@ -168,12 +160,7 @@ func (b *broker) roundTrip(ctx context.Context, path string, body []byte, accept
 	status := response.StatusCode
 	isIdentified := b.id != "" && response.Header.Get(IDHeader) == url.QueryEscape(b.id)
 	if isIdentified || (b.id == "" && status == http.StatusOK) {
-		b.obeys.Store(response.Header.Get(LimitsHeader) != "")
 		b.identified.Store(isIdentified)
-		if err := CheckObeyed(ctx, path, response); err != nil && !b.isLocal {
-			response.Body.Close()
-			return nil, err
-		}
 		return response, nil
 	}
 	defer response.Body.Close()

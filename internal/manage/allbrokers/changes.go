@@ -232,8 +232,8 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 		return nil, err
 	}
 	q, err := n.openForChange(ctx, request.Queue)
-	if err == nil {
-		err = q.narrow(request.Consumed, request.Origin)
+	if err == nil && request.Consumed {
+		err = q.turnToConsumed()
 	}
 	if err != nil {
 		return nil, err

@@ -8,32 +8,13 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// A broker of 0.9.0 ignores the parameters that it does not know, and would answer with its waiting
-// messages. Such a broker is recognised twice: its description of a queue has no Kept, and its
-// answers do not repeat the parameter. The second test covers a group that has just failed over to
-// an old member. An action is safe anyway, because the API refuses a body with an unknown field.
-
 // openFor is openQueue for the messages that a request names.
 func (n *Network) openFor(ctx context.Context, r *SearchRequest) (*queue, error) {
 	q, err := n.openQueue(ctx, r.Queue, r.OnlyLocal)
-	if err != nil {
-		return nil, err
+	if err == nil && r.Consumed {
+		err = q.turnToConsumed()
 	}
-	return q, q.narrow(r.Consumed, r.Origin)
-}
-
-// narrow leaves out the brokers that do not know the conditions of a request.
-func (q *queue) narrow(isOfConsumed bool, origin string) error {
-	for _, a := range q.before {
-		isOld := a.value.Kept == nil && a.value.Kind == operate.Queue
-		if isOld && (isOfConsumed || origin != "") {
-			q.fail(a.broker, operate.ErrCannotKeep)
-		}
-	}
-	if isOfConsumed {
-		return q.turnToConsumed()
-	}
-	return nil
+	return q, err
 }
 
 // turnToConsumed makes the round one about the queue's consumed messages.
@@ -196,16 +177,8 @@ func (n *Network) exportAnywhere(ctx context.Context, r SearchRequest,
 	return result, err
 }
 
-// Scope repeats the parameters of a request that a broker of 0.9.0 ignores.
+// Scope repeats the parameters of a request in its answer. 0.10.0 refuses an answer without them.
 type Scope struct {
 	Consumed bool `json:"consumed,omitempty"`
 	Anywhere bool `json:"anywhere,omitempty"`
-}
-
-// CheckScope returns an error if an answer is about other messages than the request.
-func (r *SearchRequest) CheckScope(answered Scope) error {
-	if answered != (Scope{Consumed: r.Consumed, Anywhere: r.Anywhere}) {
-		return operate.ErrCannotKeep
-	}
-	return nil
 }

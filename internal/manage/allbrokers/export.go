@@ -52,8 +52,6 @@ func (n *Network) Export(ctx context.Context, r SearchRequest,
 			switch {
 			case err != nil:
 				return err
-			case r.Consumed && !export.IsConsumed(line):
-				return operate.ErrCannotKeep
 			case isRepeat:
 				result.Repeated++
 				return nil
@@ -174,9 +172,6 @@ func ReadExport(ctx context.Context, api API, r SearchRequest, stopAfter uint,
 		if bytes.HasPrefix(line, []byte(`{"hopwire`)) {
 			return json.Unmarshal(line, &mark)
 		}
-		if r.Consumed && !export.IsConsumed(line) {
-			return operate.ErrCannotKeep
-		}
 		return read(mark.Broker, line)
 	})
 	switch {
@@ -185,5 +180,5 @@ func ReadExport(ctx context.Context, api API, r SearchRequest, stopAfter uint,
 	case mark.Result == nil:
 		return nil, errBrokenOff(io.ErrUnexpectedEOF)
 	}
-	return mark.Result, r.CheckScope(mark.Result.Scope)
+	return mark.Result, nil
 }

@@ -77,11 +77,7 @@ func (p *MessagePage) extend(ctx context.Context, q *queue, b *broker, r operate
 		"limit": {strconv.Itoa(max(skipHere+room, 1))}, "consumed": {strconv.FormatBool(r.Consumed)}}
 	for _, a := range askAll(ctx, q.round, []*broker{b},
 		func(ctx context.Context, b *broker) (*MessagePage, error) {
-			page, err := Get[MessagePage](ctx, b, "/messages", query)
-			if err == nil && page.Consumed != r.Consumed {
-				return nil, operate.ErrCannotKeep
-			}
-			return page, err
+			return Get[MessagePage](ctx, b, "/messages", query)
 		}) {
 		skipped := min(skipHere, len(a.value.Items))
 		skipHere -= skipped
@@ -187,12 +183,8 @@ func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*Se
 	sums := newTally((*SearchResult).addCounts, progress)
 	answers := askAll(ctx, q.round, selected.among(q.holders()),
 		func(ctx context.Context, b *broker) (*operate.SearchResult, error) {
-			found, err := Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, selected),
+			return Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, selected),
 				nil, func(sofar *operate.SearchResult) { sums.update(b, countsOf(sofar)) })
-			if err == nil && found.Consumed != r.Consumed {
-				return nil, operate.ErrCannotKeep
-			}
-			return found, err
 		})
 	if len(answers) == 0 && q.refusal != nil {
 		return nil, q.refusal

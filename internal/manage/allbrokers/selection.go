@@ -37,7 +37,7 @@ func (p PerBroker) parse(field string) (byBroker, error) {
 
 func (m byBroker) admits(b *broker) bool { return m == nil || m[b.name] != nil }
 
-// all returns a broker's values, or nil. A broker of 0.9.0 has only empty ones.
+// all returns a broker's values, or nil if one of them is empty.
 func (m byBroker) all(b *broker) []string {
 	if slices.Contains(m[b.name], "") {
 		return nil

@@ -111,7 +111,7 @@ func (c *Client) Status(ctx context.Context) (*manage.Status, error) {
 }
 
 // PartialStatus implements operate.Queries, except that it ignores Bridges. The answer may have
-// more than was asked for: a broker that waits to start, or one of 0.9.0, sends its whole status.
+// more than was asked for: a broker that waits to start sends its whole status.
 func (c *Client) PartialStatus(ctx context.Context, query operate.StatusQuery,
 ) (*manage.Status, error) {
 	q := url.Values{"partial": {"true"}, "destination": {query.Destination},

@@ -54,7 +54,7 @@ func (c *Client) Locate(ctx context.Context, destination, id string) (*operate.L
 	return get[operate.Location](ctx, c, queryTimeout, "/locate?"+query, tooBusy)
 }
 
-// Count implements operate.Network. A broker of 0.9.0 answers as to Locate.
+// Count implements operate.Network.
 func (c *Client) Count(ctx context.Context, destination string) (*operate.Location, error) {
 	query := encodeWithPeerTimeout(ctx, url.Values{"destination": {destination}, "count": {"true"}})
 	return get[operate.Location](ctx, c, queryTimeout, "/locate?"+query, tooBusy)

@@ -122,7 +122,6 @@ func handleOperations(mux *http.ServeMux, subject operate.Subject) {
 		})
 	}
 	handle("POST /messages", serveApply)
-	handle("POST /messages/filtered", serveApply) // for the commands of 0.9.0
 	handle("POST "+strictPath, serveApply)
 	handle("POST /backup", serveBackup)
 	mux.HandleFunc("GET /history", func(w http.ResponseWriter, r *http.Request) {

@@ -60,7 +60,7 @@ type Relay struct {
 }
 
 // Forward answers a request with the master's response. If there is none, it calls fail. The error
-// is of kind Unavailable, or Denied if the master would not obey the operator's limits.
+// is of kind Unavailable.
 func (x *Relay) Forward(w http.ResponseWriter, r *http.Request, from Origin, fail func(error)) {
 	conn, err := x.Dial(r.Context())
 	if err != nil {
@@ -79,16 +79,7 @@ func (x *Relay) Forward(w http.ResponseWriter, r *http.Request, from Origin, fai
 			DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }},
 		FlushInterval: -1,                         // for progress and events
 		ErrorLog:      log.New(io.Discard, "", 0), // the client sees a response that breaks off
-		ModifyResponse: func(response *http.Response) error {
-			route := strings.TrimPrefix(r.URL.Path, allbrokers.Prefix)
-			route = strings.TrimPrefix(route, Prefix+MasterPrefix)
-			return allbrokers.CheckObeyed(r.Context(), route, response)
-		},
-		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
-			if message.KindOf(err) == message.Denied {
-				fail(message.Errorf(message.Denied, "this member is a slave, and asks its master: %w", err))
-				return
-			}
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, _ error) {
 			text := "the connection to the master ended before its answer; try again"
 			if r.Method != http.MethodGet {
 				text = "the connection to the master ended before its answer, so a change may or may not" +

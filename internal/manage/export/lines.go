@@ -33,13 +33,6 @@ func IdentityOf(text []byte) string {
 	return headers["JMSMessageID"] + "\x00" + headers["OriginalDestination"]
 }
 
-// IsConsumed reports whether a line is that of a consumed message. The field follows the headers,
-// and no text of theirs can have a bare quote.
-func IsConsumed(text []byte) bool {
-	headers, _, _ := bytes.Cut(text, []byte(`,"bodyType":"`))
-	return bytes.Contains(headers, []byte(`},"consumed":{`))
-}
-
 // Shown is a message as text.
 type Shown struct {
 	ID          string

@@ -112,9 +112,9 @@ type Destination struct {
 	Policy       Policy `json:"policy"`
 	// GetsDeadLetters says that a dead letter strategy sends to it.
 	GetsDeadLetters bool `json:"getsDeadLetters,omitempty"`
-	// May says what the operator who has asked may do with it. A broker of 0.9.0 does not say.
+	// May says what the operator who has asked may do with it.
 	May *Uses `json:"may,omitempty"`
-	// Kept is missing for a topic, and in the answer of a broker of 0.9.0.
+	// Kept is missing for a topic.
 	Kept *Kept `json:"kept,omitempty"`
 }
 

@@ -61,8 +61,3 @@ func sumOfKept(x, y *Kept) *Kept {
 		OldestAtMs: min(cmp.Or(x.OldestAtMs, y.OldestAtMs), cmp.Or(y.OldestAtMs, x.OldestAtMs)),
 		Omitted:    x.Omitted + y.Omitted, Evicted: x.Evicted + y.Evicted}
 }
-
-// ErrCannotKeep is the error for a broker that would take a request for consumed messages for one
-// about waiting messages.
-var ErrCannotKeep = message.Errorf(message.Unavailable, "its version of Hopwire cannot keep or"+
-	" search consumed messages; upgrade it")

@@ -33,7 +33,7 @@ type MessagePage struct {
 	Total  int64  `json:"total"`            // in the queue, whatever the selector
 	More   bool   `json:"more"`             // another page follows
 	Cutoff string `json:"cutoff,omitempty"` // of a queue; see Shown
-	// Consumed repeats that of the request. A broker of 0.9.0 lists waiting messages without it.
+	// Consumed repeats that of the request. 0.10.0 refuses a page that does not.
 	Consumed bool                 `json:"consumed,omitempty"`
 	Items    manage.List[Message] `json:"items"`
 }
