@@ -49,7 +49,7 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 	}
 	for _, n := range c.Networks {
 		if c.RoamingClients && n.FollowsDevices() {
-			n.FollowDevices = "true" // toward release 0.9.0, the exclusion would turn "auto" off
+			n.FollowDevices = "true" // with "auto", the exclusions would hold back sessions with queues
 		} else if !c.RoamingClients && n.FollowDevices == "auto" {
 			n.FollowDevices = "false" // this run ends too soon to forward what a moved session gets
 		}

@@ -96,18 +96,18 @@ func TestAMemberOfATooOldReleaseIsShutOutUntilItIsUpgraded(t *testing.T) {
 	master, slaves := s.roles()
 	old := slaves[0]
 	old.Stop()
-	old.Version = "0.8.0"
+	old.Version = "0.9.0"
 	old.Start()
 	s.expect("the master names the cure", 10*time.Second, func() bool {
 		return slices.ContainsFunc(master.Status().Members, func(m member.Info) bool {
-			return m.Condition == member.Unreachable && strings.Contains(m.Fault, "to 0.9.0 first")
+			return m.Condition == member.Unreachable && strings.Contains(m.Fault, "to 0.10.0 first")
 		})
 	})
 	s.confirms(time.Second)
 	slaves[1].Crash()
 	s.confirmsNothing(10 * time.Second)
 	old.Stop()
-	old.Version = "0.9.0"
+	old.Version = "0.10.0"
 	old.Start()
 	s.confirms(20 * time.Second)
 }

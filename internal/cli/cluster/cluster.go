@@ -151,8 +151,6 @@ func (c *Cluster) record() file {
 	text := fmt.Sprintf("# What hopwire init and hopwire deploy know about this cluster.\n"+
 		"kind=%s\nname=%s\nhosts=%s\naliases=%s\n",
 		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ","))
-	// Without this key, the hopwire deploy of 0.9.0 overwrites changes that it has not seen.
-	text += "refuseUnseenChanges=true\n"
 	if len(c.SecondSite) > 0 {
 		text += "secondSite=" + strings.Join(c.SecondSite, ",") + "\n"
 	}

@@ -15,13 +15,13 @@ import (
 type release []int
 
 // oldestRelease is the oldest that can run beside this one.
-var oldestRelease = release{0, 9, 0}
+var oldestRelease = release{0, 10, 0}
 
 // commonStoreFormat is the newest format of a store that every release from oldestRelease on can
 // read.
 const commonStoreFormat = 12
 
-// releaseOf returns the release of a package such as "hopwire 0.9.0-1", or nil.
+// releaseOf returns the release of a package such as "hopwire 0.10.0-1", or nil.
 func releaseOf(name string) (r release) {
 	match := regexp.MustCompile(`(\d{1,6})\.(\d{1,6})\.(\d{1,6})`).FindStringSubmatch(name)
 	for _, text := range match[min(1, len(match)):] {

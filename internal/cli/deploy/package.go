@@ -60,7 +60,7 @@ func (p *packageFile) provide(s *script) {
 	}
 }
 
-// keptName returns the name under which a host keeps a package such as "hopwire 0.9.0".
+// keptName returns the name under which a host keeps a package such as "hopwire 0.10.0".
 func keptName(name, format string) string {
 	return regexp.MustCompile(`[^\w.+~-]`).ReplaceAllString(name, "_") + "." + format
 }

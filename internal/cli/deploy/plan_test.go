@@ -83,14 +83,14 @@ func TestARollbackIsRefusedIfTheEarlierFilesWouldLoseMessages(t *testing.T) {
 func TestAHostOrAPackageBeforeTheOldestReleaseIsRefused(t *testing.T) {
 	const running, stopped = "7", "0"
 	for _, x := range []struct{ has, gets, pid, want string }{
-		{"hopwire 0.9.0-1", "hopwire 0.10.0", running, ""},
-		{"hopwire 0.10.0", "hopwire 0.9.0", running, ""},
-		{"", "hopwire 0.10.0", stopped, ""},
-		{"hopwire 0.8.0", "hopwire 0.10.0", stopped, ""},
-		{"hopwire 0.8.0", "hopwire 0.10.0", running, "first upgrade to 0.9.0"},
-		{"hopwire 0.8.0", "", stopped, "first upgrade to 0.9.0"},
-		{"hopwire 0.10.0", "hopwire 0.8.0", running, "a package of 0.9.0 or later"},
-		{"", "hopwire 0.8.0", stopped, "a package of 0.9.0 or later"},
+		{"hopwire 0.10.0-1", "hopwire 0.11.0", running, ""},
+		{"hopwire 0.11.0", "hopwire 0.10.0", running, ""},
+		{"", "hopwire 0.11.0", stopped, ""},
+		{"hopwire 0.9.0", "hopwire 0.11.0", stopped, ""},
+		{"hopwire 0.9.0", "hopwire 0.11.0", running, "first upgrade to 0.10.0"},
+		{"hopwire 0.9.0", "", stopped, "first upgrade to 0.10.0"},
+		{"hopwire 0.11.0", "hopwire 0.9.0", running, "a package of 0.10.0 or later"},
+		{"", "hopwire 0.9.0", stopped, "a package of 0.10.0 or later"},
 	} {
 		err := (&host{oldPackage: x.has, newPackage: x.gets, pid: x.pid}).refuseOldRelease()
 		if (err == nil) != (x.want == "") || !strings.Contains(fmt.Sprint(err), x.want) {
@@ -101,9 +101,9 @@ func TestAHostOrAPackageBeforeTheOldestReleaseIsRefused(t *testing.T) {
 
 func TestADowngradeIsRefusedForAStoreThatTheOlderVersionCannotRead(t *testing.T) {
 	for _, x := range []struct{ to, formats, want string }{
-		{"hopwire 0.9.0-1", "hopwire store 12\nhopwire store 8", ""},
-		{"hopwire 0.9.0", "hopwire store 8\nhopwire store 13", "format 13"},
-		{"hopwire 0.8.0", "hopwire store 1", "0.9.0 or later"},
+		{"hopwire 0.10.0-1", "hopwire store 12\nhopwire store 8", ""},
+		{"hopwire 0.10.0", "hopwire store 8\nhopwire store 13", "format 13"},
+		{"hopwire 0.9.0", "hopwire store 1", "0.10.0 or later"},
 	} {
 		got := whyNotDowngrade(x.to, x.formats)
 		if !strings.Contains(got, x.want) || (x.want == "") != (got == "") {

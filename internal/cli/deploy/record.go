@@ -58,7 +58,7 @@ type record struct {
 	// hosts that the first run has left out.
 	Content string   `json:"content,omitempty"`
 	Changes []string `json:"changes,omitempty"`
-	// Package is what --package has offered, such as "hopwire 0.9.0", and ReplacedPackage what this
+	// Package is what --package has offered, such as "hopwire 0.10.0", and ReplacedPackage what this
 	// host had instead.
 	Package         string `json:"package,omitempty"`
 	ReplacedPackage string `json:"replacedPackage,omitempty"`

@@ -22,10 +22,6 @@ import (
 //
 // A new master goes on with step 3 if the entry exists, and then does step 4. In steps 1, 3 and 4,
 // a single message may itself need several transactions (pieces.go).
-//
-// A standby of 0.9.0 would take half of a write for the whole. It has read the format of the tables
-// long before it takes over, so a higher format would not stop it. But it refuses a store with a
-// PeerEntry that it cannot parse, and so the tables have one, unfinishedKey, during step 3.
 
 // The names of the staged entries: a part's is stagedPrefix and its index. The 1 is the version of
 // their format.
@@ -34,12 +30,9 @@ const (
 	progressName = stagedPrefix + "progress"
 )
 
-// unfinishedKey is the entry that exists while the tables have only a part of a write. No
-// destination has the id 0.
+// unfinishedKey is an entry that 0.10.0 stores during step 3. It is no valid PeerEntry, so a master
+// that finishes the write must delete it.
 var unfinishedKey = entryKey{kind: PeerEntry, name: "unfinished write"}
-
-// unfinishedText is the value of that entry, for an operator who looks at the table.
-const unfinishedText = "start Hopwire 0.10.0 or later, which finishes a write in parts"
 
 // A part has at most partRows rows, and partBytes unless it has only one row.
 const (
@@ -248,13 +241,11 @@ func (r *reader) rowSizes(q PageQuery) ([]rowSize, error) {
 	})
 }
 
-// setProgress adds the entries progressName and unfinishedKey to a transaction.
+// setProgress adds the entry progressName to a transaction.
 func (t *Transaction) setProgress(p progress) {
 	value, _ := json.Marshal(p) // numbers cannot fail
 	t.setEntry(stagedKey("progress"), value)
-	if p.Next < p.Parts {
-		t.setEntry(unfinishedKey, []byte(unfinishedText))
-	} else {
+	if p.Next == p.Parts {
 		t.setEntry(unfinishedKey, nil)
 	}
 	t.KeptLogs, t.KeptSeqs = []int64{}, []int64{} // the new references are stored by now

@@ -91,10 +91,6 @@ func TestAWriteInPartsIsWholeOrAbsentWhereverItsMasterEnds(t *testing.T) {
 		isCut = receive(t, b.start(fill()...)) != nil
 		_ = b.Close() // it never fails
 		db.exec("DROP TRIGGER cut")
-		rowsAtCut := db.number("SELECT COUNT(*) FROM " + o.TablePrefix + "hopwire_message")
-		// 0.9.0 refuses a store in which an entry of kind 3 does not have 16 bytes.
-		isRefused := db.number("SELECT COUNT(*) FROM "+o.TablePrefix+"hopwire_entry"+
-			" WHERE kind = 3 AND LENGTH(value) <> 16") > 0
 
 		b = open(t, o)
 		headers := len(must.Get(b.Headers())(t))
@@ -102,9 +98,6 @@ func TestAWriteInPartsIsWholeOrAbsentWhereverItsMasterEnds(t *testing.T) {
 		staged := db.number("SELECT COUNT(*) FROM " + o.TablePrefix + "hopwire_entry WHERE kind = 8")
 		if rows != int64(headers*bodies) || (headers != 0 && headers != 3) || staged != 0 {
 			t.Fatalf("cut at transaction %d: %d headers, %d rows, %d staged", failAt, headers, rows, staged)
-		}
-		if rowsAtCut != rows && !isRefused {
-			t.Errorf("cut at transaction %d: 0.9.0 would go on with %d of %d rows", failAt, rowsAtCut, rows)
 		}
 		outcomes[headers]++
 		_ = b.Close() // it never fails

@@ -2,8 +2,8 @@ package member
 
 import "fmt"
 
-// oldestMinor is the minor number of the oldest release, 0.9.0, with which a member forms a group.
-const oldestMinor = 9
+// oldestMinor is the minor number of the oldest release, 0.10.0, with which a member forms a group.
+const oldestMinor = 10
 
 // isTooOld reports whether a version is that of a release before oldestMinor.
 func isTooOld(version string) bool {
@@ -32,6 +32,6 @@ func (m *Member) versionFault(address string) string {
 	if version == "" {
 		return ""
 	}
-	return fmt.Sprintf("it runs Hopwire %.20s, which is too old; upgrade the group to 0.9.0 first, or"+
-		" stop all members and upgrade them together", version)
+	return fmt.Sprintf("it runs Hopwire %.20s, which is too old; upgrade the group to 0.10.0 first,"+
+		" or stop all members and upgrade them together", version)
 }
