@@ -443,13 +443,7 @@ func (b *builder) headerRules(n *bean) []policy.HeaderRule {
 	}
 	if n.el.Name == "chainMessageInterceptorStrategy" {
 		var out []policy.HeaderRule
-		misnamed := n.many("messageInterceptorStrategies")
-		if len(misnamed) > 0 {
-			b.Caution(n.pos, "<messageInterceptorStrategies> is not ActiveMQ's name for the list").
-				So("ActiveMQ refuses the file, and the next release of Hopwire will too").
-				Fix("write <messageStrategies>")
-		}
-		for _, inner := range slices.Concat(n.many("messageStrategies"), misnamed) {
+		for _, inner := range n.many("messageStrategies") {
 			out = append(out, b.headerRules(inner)...)
 		}
 		return out

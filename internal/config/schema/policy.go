@@ -174,9 +174,6 @@ var policyElements = []*Element{
 	{Name: "chainMessageInterceptorStrategy",
 		Doc: "applies several interceptors", Properties: []Property{
 			many("messageStrategies", Supported, "the interceptors, in order", interceptorNames...),
-			// The manual of 0.9.0 has this name, so it stays while that is the last release.
-			{Name: "messageInterceptorStrategies", Elements: interceptorNames, List: true,
-				Status: Supported, Doc: "Hopwire only. Another name for messageStrategies", Unlisted: true},
 		}},
 }
 

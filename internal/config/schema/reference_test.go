@@ -163,9 +163,6 @@ func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 	}
 	var children []string
 	for _, p := range e.Properties {
-		if p.Unlisted {
-			continue
-		}
 		holds := strings.Join(p.Elements, ", ")
 		if p.List {
 			holds += " (any number)"

@@ -87,8 +87,7 @@ type Property struct {
 	List     bool     // more than one is accepted
 	Status   Status
 	Doc      string
-	Gap      Gap  // for Unsupported and worse
-	Unlisted bool // it is accepted, but the reference leaves it out
+	Gap      Gap // for Unsupported and worse
 }
 
 // Element is a configuration element with its settings.
