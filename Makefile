@@ -174,17 +174,17 @@ vuln:
 fuzz:
 	@scripts/fuzz.sh $(or $(TIME),1m) '$(FUZZ)'
 
+# These packages have generators of their own, which also obey HOPWIRE_SEEDS.
+generated = ./test/network ./test/routing
+
 # SEEDS is a number or a range: 20000, 20001-40000.
 sim:
-	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
-	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing -run AMovingDevice
-	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing \
-	  -run NetworkRetainsWhatOneBrokerWould
+	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... $(generated)
 
-# The full ranges of the simulation's seeds and of the comparison's programs, for a release.
+# The full ranges of all generators, for a release.
 searches:
 	HOPWIRE_SEEDS=100000 go test -count 1 -timeout 0 ./internal/sim
-	HOPWIRE_SEEDS=20000 go test -count 1 -timeout 0 ./internal/sim/compare
+	HOPWIRE_SEEDS=20000 go test -count 1 -timeout 0 ./internal/sim/compare $(generated)
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings

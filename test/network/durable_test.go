@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim/script"
+	"hopwire/test/kit/need"
 )
 
 // story builds a script that is too long to write by hand.
@@ -52,7 +53,8 @@ func TestAThousandSubscribersOfAHundredTopicsAreSynced(t *testing.T) {
 func TestDurableSubscribersGetEachMessageOnceWhateverIsCutOrKilled(t *testing.T) {
 	const rounds, each = 12, 20
 	all := fmt.Sprintf(" got %d, %[1]d different\n", rounds*each)
-	for seed := range uint64(20) {
+	from, to := need.Seeds{To: 19, OneIn: 10}.Range(t)
+	for seed := from; seed <= to; seed++ {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var s story
 		s.add("broker a; broker b; broker c; broker d")
@@ -121,7 +123,8 @@ func TestARefusedLoginIsOneFailureWhateverTheNumberOfNetworkDurables(t *testing.
 
 func TestASubscriberThatIsFollowedLosesNothing(t *testing.T) {
 	const rounds, each = 12, 20
-	for seed := range uint64(9) {
+	from, to := need.Seeds{To: 8, OneIn: 10}.Range(t)
+	for seed := from; seed <= to; seed++ {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var s story
 		for _, at := range "abc" {

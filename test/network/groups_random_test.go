@@ -3,13 +3,13 @@ package network
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/script"
+	"hopwire/test/kit/need"
 )
 
 const (
@@ -17,19 +17,9 @@ const (
 	churnSteps = 12
 )
 
-// churnSeedRange returns the seeds to play. HOPWIRE_SEEDS is a count or a range.
+// churnSeedRange returns the seeds that most generators of this package play.
 func churnSeedRange(t *testing.T) (from, to uint64) {
-	text := os.Getenv("HOPWIRE_SEEDS")
-	if text == "" {
-		return 1, churnSeeds
-	}
-	if !strings.Contains(text, "-") {
-		text = "1-" + text
-	}
-	if _, err := fmt.Sscanf(text, "%d-%d", &from, &to); err != nil {
-		t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
-	}
-	return from, to
+	return need.Seeds{From: 1, To: churnSeeds}.Range(t)
 }
 
 // churn writes a script without faults, in which a pool sends while consumers come and go.

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/script"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 const (
@@ -139,7 +140,8 @@ func (r *groupRun) run() {
 
 // Every broker stays reachable, so nothing excuses a wrong order.
 func TestGroupsKeepTheirOrderWhileALinkIsSilent(t *testing.T) {
-	for seed := range uint64(groupSeeds) {
+	from, to := need.Seeds{To: groupSeeds - 1}.Range(t)
+	for seed := from; seed <= to; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			s := script.New(script.Options{})

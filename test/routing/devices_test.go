@@ -225,7 +225,8 @@ func (f *fleet) check(invariants ...func() string) {
 
 // eachFleet is eachMesh with two devices, and with half of its seeds.
 func eachFleet(t *testing.T, play func(*mesh, *fleet)) {
-	for seed := *first; seed < *first+(*seeds+1)/2; seed++ {
+	from, count := meshSeeds(t)
+	for seed := from; seed < from+(count+1)/2; seed++ {
 		s := shapes[seed%uint64(len(shapes))]
 		t.Run(fmt.Sprint(s.name, seed), func(t *testing.T) {
 			m := newMesh(t, seed, s, 3+int(seed%7)%4, policy.NewEntry())

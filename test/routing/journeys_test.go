@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/sim"
+	"hopwire/test/kit/need"
 )
 
 // A journey is a random run in which one MQTT device moves through a network with faults. The
@@ -356,19 +356,9 @@ func (j *journey) findLeftovers() {
 }
 
 // journeySeeds returns the seeds of the flags or, because a journey is long, a tenth of those of
-// HOPWIRE_SEEDS, which is a count or a range.
+// HOPWIRE_SEEDS.
 func journeySeeds(t *testing.T) (from, to uint64) {
-	text := os.Getenv("HOPWIRE_SEEDS")
-	if text == "" {
-		return *first, *first + *seeds - 1
-	}
-	if !strings.Contains(text, "-") {
-		text = "1-" + text
-	}
-	if _, err := fmt.Sscanf(text, "%d-%d", &from, &to); err != nil {
-		t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
-	}
-	return from / 10, to / 10
+	return need.Seeds{From: *first, To: *first + *seeds - 1, OneIn: 10}.Range(t)
 }
 
 // rareJourneys unsubscribe during a partition: the last filter, and one that is subscribed again.

@@ -33,6 +33,13 @@ func usualSeeds() uint64 {
 	return 15
 }
 
+// meshSeeds returns the first seed and the number of meshes. They are those of the flags or,
+// because a mesh costs much, a fiftieth of HOPWIRE_SEEDS.
+func meshSeeds(t *testing.T) (from, count uint64) {
+	from, to := need.Seeds{From: *first, To: *first + *seeds - 1, OneIn: 50}.Range(t)
+	return from, to - from + 1
+}
+
 // shape says whether brokers i < j of n are linked.
 type shape struct {
 	name   string
@@ -63,7 +70,8 @@ type mesh struct {
 
 // eachMesh runs play on one mesh per seed. p is the policy of all destinations.
 func eachMesh(t *testing.T, p *policy.Entry, play func(*mesh)) {
-	for seed := *first; seed < *first+*seeds; seed++ {
+	from, count := meshSeeds(t)
+	for seed := from; seed < from+count; seed++ {
 		s := shapes[seed%uint64(len(shapes))]
 		t.Run(fmt.Sprint(s.name, seed), func(t *testing.T) {
 			m := newMesh(t, seed, s, 3+int(seed%7), p)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/sim/script"
+	"hopwire/test/kit/need"
 )
 
 // change is one round: its number, a fault before the change, a pause, and a fault after it. The
@@ -30,7 +31,8 @@ count D
 // published for the new selector from that moment on.
 func TestAChangedDurableSelectorLosesNothing(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(60) {
+	from, to := need.Seeds{To: 59, OneIn: 10}.Range(t)
+	for seed := from; seed <= to; seed++ {
 		r := rand.New(rand.NewPCG(seed, 1))
 		pick := func(list ...string) string { return list[r.IntN(len(list))] }
 		text := fmt.Sprintf("world seed=%d jitter=20ms\nbroker a\nbroker b\nlink %s prefetch=%s"+

@@ -13,7 +13,8 @@ import (
 // eachSlowMesh runs play on meshes whose one-way latency is two to three times the usual hold-down.
 func eachSlowMesh(t *testing.T, play func(*mesh)) {
 	o := sim.Options{Latency: 500 * time.Millisecond, Jitter: 250 * time.Millisecond}
-	for seed := *first; seed < *first+*seeds/5; seed++ {
+	from, count := meshSeeds(t)
+	for seed := from; seed < from+max(1, count/5); seed++ {
 		s := shapes[seed%uint64(len(shapes))]
 		t.Run(fmt.Sprint(s.name, seed), func(t *testing.T) {
 			m := meshIn(t, o, seed, s, 7, policy.NewEntry())
