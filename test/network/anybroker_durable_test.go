@@ -1,11 +1,13 @@
 package network
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/sim"
 	"hopwire/internal/sim/script"
 )
 
@@ -96,6 +98,40 @@ func (r *anyBrokerRun) sendNews(at string) {
 		}
 	}
 	r.send(at, "topic://news", clients...)
+}
+
+// repeatsOfSubscribers returns the repeats, with or without the flag, that a run without an outage
+// must not have. A subscriber that restarts may get a message once on each broker, because its new
+// subscription gets a copy of the old one's backlog. steady and the twins get a message once.
+//
+// mixed is not judged. When it fails over, it takes its subscription away from a broker, and a
+// later restart on that broker gets the same copies again.
+func repeatsOfSubscribers(ledger *sim.Ledger) (all []string) {
+	for n, h := range ledger.Order {
+		seen := map[string]bool{}
+		for _, d := range h.Deliveries {
+			receiver := d.Application
+			if d.Durable == "" || receiver == "mixed" {
+				continue
+			}
+			if receiver == "restarted" {
+				receiver += " on " + d.Node.Name()
+			}
+			if seen[receiver] {
+				all = append(all, fmt.Sprintf("%s: m%d is repeated without an outage", receiver, n))
+			}
+			seen[receiver] = true
+		}
+	}
+	return all
+}
+
+func TestWithoutAnOutageOnlyARestartOnAnotherBrokerRepeatsAMessage(t *testing.T) {
+	checkAnyBrokerRuns(t, func(seed uint64) *anyBrokerRun {
+		r := beginAnyBrokerRun(seed, "")
+		r.addSteps(r.moveSubscriber, r.moveSubscriber, r.publishNews, r.publishToTills)
+		return r
+	})
 }
 
 func TestAnUntrustedPeerHearsOnlyOfSubscribersToTopicsThatItMayRead(t *testing.T) {

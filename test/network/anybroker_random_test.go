@@ -28,6 +28,8 @@ type anyBrokerRun struct {
 	moverAt map[string]string // the brokers of the durable subscribers that move
 	// hasSecrets means that the bridges may not carry the topic secret.
 	hasSecrets bool
+	// hasOutage means that a broker or a link has failed since the subscribers began.
+	hasOutage bool
 }
 
 const serviceQueue = "Consumer.billing.VirtualTopic.Orders"
@@ -38,15 +40,26 @@ const bridgePermissions = "net:rwa:>,net:rwa:topic://ActiveMQ.Advisory.>,net:rwa
 
 // newAnyBrokerRun writes the script of a seed. kind is an option of all brokers, or "".
 func newAnyBrokerRun(seed uint64, kind string) *anyBrokerRun {
+	r := beginAnyBrokerRun(seed, kind)
+	r.addSteps(r.moveService, r.publishOrders, r.publishOrders, r.publishToTills,
+		r.failOver, r.restart, r.cut, r.moveSubscriber, r.moveSubscriber, r.publishNews)
+	return r
+}
+
+// beginAnyBrokerRun writes the brokers and the clients of a seed.
+func beginAnyBrokerRun(seed uint64, kind string) *anyBrokerRun {
 	r := &anyBrokerRun{random: rand.New(rand.NewPCG(seed, 4)),
 		wanted: map[string][]int{}, moverAt: map[string]string{}}
 	r.add("world seed=%d", seed)
 	r.addShape(kind)
 	r.add("run 5s")
 	r.addResidents()
-	steps := []func(){r.moveService, r.publishOrders, r.publishOrders, r.publishToTills,
-		r.failOver, r.restart, r.cut, r.moveSubscriber, r.moveSubscriber, r.publishNews}
 	r.addSubscribers()
+	return r
+}
+
+// addSteps ends the script with a random sequence of some steps.
+func (r *anyBrokerRun) addSteps(steps ...func()) {
 	for range 18 {
 		steps[r.random.IntN(len(steps))]()
 	}
@@ -54,7 +67,6 @@ func newAnyBrokerRun(seed uint64, kind string) *anyBrokerRun {
 		r.moveService()
 	}
 	r.add("run 25m") // a subscription that has moved is forwarded for ten minutes
-	return r
 }
 
 func (r *anyBrokerRun) addShape(kind string) {
@@ -175,6 +187,7 @@ func (r *anyBrokerRun) failOver() {
 
 // restart publishes as soon as the broker has started.
 func (r *anyBrokerRun) restart() {
+	r.hasOutage = true
 	at := r.pick(r.usable...)
 	r.add("%s %s\nrun 5s", r.pick("stop", "crash"), at)
 	others := slices.DeleteFunc(slices.Clone(r.usable), func(b string) bool { return b == at })
@@ -192,6 +205,7 @@ func (r *anyBrokerRun) restart() {
 }
 
 func (r *anyBrokerRun) cut() {
+	r.hasOutage = true
 	link := r.pick(r.links...)
 	r.add("cut %s", link)
 	r.publishOrders()
@@ -227,6 +241,9 @@ func (r *anyBrokerRun) faults(t *testing.T) (all []string) {
 				onlyIn(got, wanted), onlyIn(wanted, got)))
 		}
 	}
+	if !r.hasOutage {
+		all = append(all, repeatsOfSubscribers(s.World().Ledger())...)
+	}
 	for _, at := range r.others {
 		if state := play("state " + at + " " + serviceQueue); state != "no such destination\n" {
 			all = append(all, at+" has the service's queue, which its messages cannot reach")
@@ -251,11 +268,15 @@ func onlyIn(these, notThose []int) []int {
 }
 
 func TestClientsMayUseAnyBrokerWithDefaultSettings(t *testing.T) {
+	checkAnyBrokerRuns(t, func(seed uint64) *anyBrokerRun { return newAnyBrokerRun(seed, "") })
+}
+
+func checkAnyBrokerRuns(t *testing.T, write func(seed uint64) *anyBrokerRun) {
 	from, to := churnSeedRange(t)
 	for seed := from; seed <= to; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			r := newAnyBrokerRun(seed, "")
+			r := write(seed)
 			if faults := r.faults(t); len(faults) > 0 {
 				t.Errorf("%s\nin this script:\n%s", strings.Join(faults, "\n"), strings.Join(r.lines, "\n"))
 			}

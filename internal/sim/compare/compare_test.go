@@ -113,15 +113,15 @@ func TestAGroupHasOneConsumerWithoutRoamingClients(t *testing.T) {
 	}
 }
 
-// These clients never fail over, so each change of the broker makes a copy. A copy has repeats,
-// and is mixed with new messages.
+// These clients never fail over, so each change of the broker makes a copy. A copy is mixed with
+// new messages, and may repeat a message once on each broker. The flag is not judged: a message
+// that is still on its way to the subscriber's new broker is repeated there without it.
 func TestADurableSubscriberMissesNothingWithoutRoamingClients(t *testing.T) {
-	s := Search{NoRoaming: true, Features: []Feature{Durables, Transactions, Hubs, Distances}}
+	s := Search{NoRoaming: true, AllowsCopies: true,
+		Features: []Feature{Durables, Transactions, Hubs, Distances}}
 	s.First, s.Seeds = seeds(t)
 	for _, f := range s.Run(t.Context()).Findings {
-		if f.Kind != "repeat in a durable subscription" && f.Kind != "order in a durable subscription" {
-			t.Errorf("%s in the seeds %v; the first, shrunk:\n%s", f.Kind, f.Seeds, f.Transcript)
-		}
+		t.Errorf("%s in the seeds %v; the first, shrunk:\n%s", f.Kind, f.Seeds, f.Transcript)
 	}
 }
 

@@ -13,7 +13,7 @@
 //
 //	network pair|line|triangle|hub [delays=5ms,0s,20ms] [ttl] [roaming=false] [seed=7] [jitter=2ms]
 //	    [file=mesh|chart|init|pair] [lists=excluded|included] [rules=all|a] [rights] [strict]
-//	    [clocks=1h,0s,-50ms]
+//	    [clocks=1h,0s,-50ms] [copies]
 //	    Must come first. The brokers are a, b and c, and delays are those of a-b, b-c and c-a. A hub
 //	    is b with the spokes a, c and d. The connectors are duplex, or with ttl there is one in each
 //	    direction, with a consumerTTL. file takes the policy and the connector from a file that
@@ -21,8 +21,9 @@
 //	    gives those brokers the composite queues K and F, the composite topic K, and the mirrors
 //	    Mirror.*. rights turns authorization on. strict also judges each mark of redelivery, what
 //	    waits for a broker that is down, and what stays on the disks in the end.
-//	    clocks says how far each broker's clock is ahead. The shape single, one broker, tests the
-//	    judge itself.
+//	    clocks says how far each broker's clock is ahead. copies lets each broker deliver a durable
+//	    subscription's message once, in any order, with or without the flag. The shape single, one
+//	    broker, tests the judge itself.
 //	connect A on=b [id=ledger] [clock=-1h|none] · disconnect A
 //	    clock shifts the timestamps of its messages, or leaves them out.
 //	failover A on=b [silent] [late]

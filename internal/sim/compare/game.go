@@ -36,6 +36,7 @@ type game struct {
 	file            shipped.Settings
 	rules           string // the brokers that have the virtual destinations: "all", "a" or ""
 	isStrict        bool
+	allowsCopies    bool // the option copies
 	single, network *side
 
 	applications []*application // those that are connected
@@ -169,6 +170,7 @@ func (g *game) begin(s step, o script.Options) {
 	g.topology = topologyOf(s)
 	g.rules = s.option("rules")
 	g.isStrict = s.has("strict")
+	g.allowsCopies = s.has("copies")
 	var err error
 	if g.file, err = g.readFile(); err != nil {
 		g.differs("mistake", "%v", err)

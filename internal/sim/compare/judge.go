@@ -118,6 +118,13 @@ type source struct {
 	leftBehind      []*sent              // they may wait for a broker that its subscriber has left
 	exposed         []*sent              // a consumer may have had them without acknowledging them
 	owners          map[string]*consumer // on the network, by message group
+	deliveries      []delivery           // on the network; only with the option copies
+}
+
+// delivery says that a broker has delivered a message.
+type delivery struct {
+	message *sent
+	broker  string
 }
 
 func (g *game) source(name string) *source {
@@ -203,15 +210,23 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 	if isMarked && g.isStrict && !from.mayHaveDelivered(m) {
 		g.differs("mark in "+from.kind(), "%s has flagged %s, which nobody can have had", from.name, m)
 	}
+	mayBeCopy := g.allowsCopies && from.durable != ""
+	if mayBeCopy {
+		here := delivery{m, c.application.broker}
+		mayBeCopy = !slices.Contains(from.deliveries, here)
+		from.deliveries = append(from.deliveries, here)
+	}
 	if slices.Contains(from.network, m) {
 		mayRepeat := g.mayRepeat || (from.isVirtual() && slices.Contains(from.mayGet, m))
-		if (!isMarked || !mayRepeat) && !m.isRestored { // see markedRepeat and restore
+		if (!isMarked || !mayRepeat) && !m.isRestored && !mayBeCopy { // see markedRepeat and restore
 			g.differs("repeat in "+from.kind(), "%s has delivered %s again, to %s, with %d redeliveries",
 				from.name, m, c.name, d.RedeliveryCounter)
 		}
 		return
 	}
-	g.checkOrder(from, m)
+	if !mayBeCopy { // a copy is mixed with new messages
+		g.checkOrder(from, m)
+	}
 	from.network = append(from.network, m)
 	if from.destination.IsQueue() {
 		g.checkOwner(c, m)

@@ -18,6 +18,8 @@ type Search struct {
 	Features     []Feature
 	// NoRoaming leaves roamingClients off.
 	NoRoaming bool
+	// AllowsCopies gives the network of each program the option copies.
+	AllowsCopies bool
 }
 
 // Report is the result of a search. It does not depend on the number of processors.
@@ -38,6 +40,9 @@ func (s Search) Program(seed uint64) Program {
 	p := Generate(seed, s.Features)
 	if s.NoRoaming {
 		p[0] += " roaming=false"
+	}
+	if s.AllowsCopies {
+		p[0] += " copies"
 	}
 	return p
 }
