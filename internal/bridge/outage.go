@@ -160,11 +160,15 @@ func (o *outages) LinkRunning(s *session.Session) {
 	}
 }
 
-// peerRetired releases the messages in doubt toward a peer that will not answer for them.
+// peerRetired releases the messages in doubt toward a peer that will not answer for them, or limits
+// their wait if the peer has only lost its name.
 func (o *outages) peerRetired(p network.KnownPeer, roaming bool) {
 	x := cmp.Or(o.peers[p.ID], &outage{}) // the broker may not have called WatchInDoubt yet
-	if x.EndsWith(p.Cause, roaming) {
+	if x.EndsWith(p, roaming) {
 		o.release(p.ID, p.Name+" is retired: "+p.Cause.Text())
+	} else if x.Timeout == network.UntilRetired {
+		x.LimitFor(p)
+		o.schedule(p.ID, x)
 	}
 }
 

@@ -98,7 +98,7 @@ type Local interface {
 	// has messages.
 	Mirror(from network.Peer, info *message.DestinationInfo, inactive bool) error
 	// KnownPeer returns a row of the broker's table of peers. OnRetired adds a function that is called
-	// when a peer has been retired, and again after each start.
+	// when a peer has been retired or forgotten, and for a retired peer again after each start.
 	KnownPeer(id message.BrokerID) network.KnownPeer
 	OnRetired(f func(network.KnownPeer))
 	// WatchDials lets the broker ask about the connectors.

@@ -13,8 +13,8 @@ const NoTimeout time.Duration = -1
 // with a new store that replaces the peer releases the messages. Stores contain this value.
 const UntilRetired = 100 * 365 * 24 * time.Hour
 
-// UnretirableTimeout replaces UntilRetired for a peer that hopwire retire does not know, such as
-// ActiveMQ. Nothing else could end the wait for that peer.
+// UnretirableTimeout replaces UntilRetired for a peer that hopwire retire cannot find by its name:
+// ActiveMQ, or a peer whose name another broker has taken. Nothing else would end the wait.
 const UnretirableTimeout = 5 * time.Minute
 
 // SeveralRuns replaces a peer's run id, which identifies one start of its process, if unsettled
@@ -71,18 +71,26 @@ func (a *Absence) Left(now time.Duration) (left time.Duration, isLimited bool) {
 // A broker keeps its id in its store, so the old store is gone, with its messages and records.
 //
 // A broker with another name, or at another address of the list, may only be standing in for one
-// that will return. An inbound peer never replaces another, because it chooses its own name and its
-// address proves nothing.
+// that will return. The address of an inbound peer proves nothing, so EndsWith decides for it.
 func (a *Absence) IsReplacedBy(link PeerAddress) bool {
 	return link.URI != "" && link == a.address && a.Timeout != NoTimeout
 }
 
-// EndsWith reports whether retiring the peer for this cause releases its messages in doubt.
-// Replaced only means that another broker has taken the peer's name. That proves that the peer is
-// gone only with roamingClients, under which each name belongs to one broker.
-func (a *Absence) EndsWith(cause RetireCause, roaming bool) bool {
+// EndsWith reports whether the retirement of the peer releases its messages in doubt at once. A
+// trusted broker that has taken the peer's name counts as the rebuilt peer, unless that name is the
+// default. With roamingClients, even the default name belongs to one broker.
+func (a *Absence) EndsWith(peer KnownPeer, roaming bool) bool {
 	mayBeReplaced := a.Timeout != 0 && a.Timeout != NoTimeout
-	return cause == Removed || (cause == Replaced && roaming && mayBeReplaced)
+	isRebuilt := peer.Cause == Replaced && (roaming || peer.Name != DefaultBrokerName)
+	return peer.Cause == Removed || (isRebuilt && mayBeReplaced)
+}
+
+// LimitFor applies UnretirableTimeout, if the peer is one that needs it.
+func (a *Absence) LimitFor(peer KnownPeer) {
+	isUnretirable := peer.State == PeerUnknown || peer.Cause == Replaced
+	if isUnretirable && a.Timeout == UntilRetired {
+		a.Timeout = UnretirableTimeout
+	}
 }
 
 // Asker is a peer that queries about messages in doubt. Its query also closes the connections to

@@ -19,6 +19,9 @@ const (
 	PeerRetired PeerState = "retired" // nothing waits for the peer, unless a link opens again
 )
 
+// DefaultBrokerName is the brokerName of every broker that sets none, so it identifies no broker.
+const DefaultBrokerName = "localhost"
+
 // RetireCause says why a peer is retired.
 type RetireCause string
 

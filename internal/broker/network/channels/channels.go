@@ -45,6 +45,8 @@ type Link struct {
 	leftOut []message.BrokerID // the result of LeftOut, or nil if it has to be computed
 	kept    keptFloods
 	reach   linkReach
+	// isAlive is set by testForLife. It reports whether a byte has arrived since.
+	isAlive func() bool
 	liveness
 }
 
@@ -111,6 +113,7 @@ func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Con
 			own: map[message.BrokerID]bool{}},
 	}
 	directory.SetClock(t.Clock.Millis)
+	directory.NameReused.Add(t.testForLife)
 	t.spreadNews()
 	t.Handle(directCommand, t.onList)
 	t.handleFloods()
@@ -165,6 +168,17 @@ func (t *Table) Open(c *network.Channel, perms *access.Permissions) {
 	t.Clock.countLink(1)
 }
 
+// testForLife asks a peer for a keep-alive, because a new broker has linked under its name. The
+// answer tells two brokers with one name from a broker that has died unnoticed and was rebuilt.
+func (t *Table) testForLife(peer message.BrokerID) {
+	for _, l := range t.byPeer[peer] {
+		if out, ok := l.Out.(network.InputWatcher); ok {
+			l.isAlive = out.WatchInput()
+			l.Out.Send(&message.KeepAliveInfo{ResponseRequired: true})
+		}
+	}
+}
+
 // trusts returns the value of Link.Trusted.
 func (t *Table) trusts(c *network.Channel, perms *access.Permissions) bool {
 	return c.Dialled || t.TrustsLogin(perms)
@@ -202,7 +216,7 @@ func (t *Table) Close(c *network.Channel) {
 	}
 	t.countChannel(c, -1)
 	t.reviewSender(c.Peer)
-	t.directory.ChannelClosed(c.Peer)
+	t.directory.ChannelClosed(c.Peer, l.isAlive != nil && !l.isAlive())
 	t.Clock.countLink(-1)
 	t.Closed.Notify(l)
 	t.rt.Soon(l.abandonAll)

@@ -15,7 +15,10 @@ func (p *Peering) KnownPeers() []network.KnownPeer {
 }
 
 // OnRetired implements bridge.Local.
-func (p *Peering) OnRetired(f func(network.KnownPeer)) { p.peers.Retired.Add(f) }
+func (p *Peering) OnRetired(f func(network.KnownPeer)) {
+	p.peers.Retired.Add(f)
+	p.peers.Forgotten.Add(f)
+}
 
 // RetirePeer tells the whole network that a disconnected peer will not return.
 func (p *Peering) RetirePeer(nameOrID string) (network.KnownPeer, error) {

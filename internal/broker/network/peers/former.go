@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A message's path names its origin by an id. ActiveMQ has a new id after each start, and so has
@@ -14,9 +15,6 @@ import (
 
 // maxFormerIDs limits the ids whose names are remembered.
 const maxFormerIDs = 10_000
-
-// defaultName is the brokerName of every broker that sets none, so it identifies no broker.
-const defaultName = "localhost"
 
 // NoteFormer records the name that a broker had under an id.
 func (d *Directory) NoteFormer(id message.BrokerID, name string) {
@@ -39,7 +37,7 @@ func (d *Directory) FormerOrigin(m *message.Message) string {
 			d.NoteFormer(id, name)
 		}
 	}
-	if name == "" || name == defaultName {
+	if name == "" || name == network.DefaultBrokerName {
 		return ""
 	}
 	var namesake message.BrokerID

@@ -37,6 +37,10 @@ const unknown message.BrokerID = ""
 type Directory struct {
 	// Retired is notified when a peer has been retired, and again after each start.
 	Retired core.Listeners[network.KnownPeer]
+	// Forgotten is notified when a peer has lost its row, because an untrusted broker has its name.
+	Forgotten core.Listeners[network.KnownPeer]
+	// NameReused is notified of a linked peer when a new broker links under that peer's name.
+	NameReused core.Listeners[message.BrokerID]
 	// Announced is notified of the news that the neighbours must hear.
 	Announced core.Listeners[News]
 
@@ -53,7 +57,7 @@ type Directory struct {
 	lastByName map[string]*row
 	inState    map[network.PeerState]int // counts the rows, except for PeerUnknown
 	// successors has, for a linked peer, a later one with the same name.
-	successors map[message.BrokerID]message.BrokerID
+	successors map[message.BrokerID]successor
 	review     loop.Timer // see reviewAway
 	wasAlone   bool       // see aloneKey
 	isLeaving  bool
@@ -95,7 +99,7 @@ func New(rt *core.Runtime, j *journal.Journal, lastSeen map[message.BrokerID]int
 	d := &Directory{rt: rt, journal: j, now: rt.Wall, names: map[message.BrokerID]string{},
 		seen: map[message.BrokerID]*sighting{}, rows: map[message.BrokerID]*row{},
 		lastByName: map[string]*row{}, inState: map[network.PeerState]int{},
-		successors: map[message.BrokerID]message.BrokerID{}, former: map[message.BrokerID]string{}}
+		successors: map[message.BrokerID]successor{}, former: map[message.BrokerID]string{}}
 	if lastSeen == nil {
 		d.seen[unknown] = &sighting{day: d.today()}
 	}

@@ -235,6 +235,12 @@ func (d *Directory) setName(r *row, name string) {
 	d.lastByName[name] = r
 }
 
+// successor is a broker that has linked under the name of another peer.
+type successor struct {
+	id        message.BrokerID
+	isTrusted bool
+}
+
 // replaceNamesake ends the peer that had a new peer's name. A broker without a store, or with a new
 // one, returns under its name with another id.
 func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrusted bool) {
@@ -242,23 +248,33 @@ func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrust
 	case earlier == nil, earlier.id == peer, d.rows[earlier.id] != earlier:
 	case earlier.state() == network.PeerLinked:
 		// Its host may have died unnoticed, or two brokers have one name. The end of its link decides.
-		if isTrusted {
-			d.successors[earlier.id] = peer
-		}
+		d.successors[earlier.id] = successor{peer, isTrusted}
+		d.NameReused.Notify(earlier.id)
 	case earlier.Cause == network.Removed:
 	case isTrusted:
 		d.replace(earlier, peer)
 		// At once, so that what was kept for it is settled before its successor says anything.
 		d.Retired.Notify(earlier.snapshot())
 	case d.rt.Roaming: // the other's subscriptions would be adopted, and no start would wait for it
-	default: // it could have chosen that name to harm the other, so no listener runs
-		d.forget(earlier)
+	default:
+		d.forgetForUntrusted(earlier)
 	}
+}
+
+// forgetForUntrusted forgets a peer whose name an untrusted broker has taken. That broker could
+// have chosen the name to harm the peer, so the listeners of Retired do not run.
+func (d *Directory) forgetForUntrusted(r *row) {
+	d.forget(r)
+	d.rt.Soon(func() { // a bridge that is ending has settled its messages by then
+		if d.rows[r.id] == nil && !d.rt.Stopping() {
+			d.Forgotten.Notify(network.KnownPeer{ID: r.id})
+		}
+	})
 }
 
 // replace retires a peer that has a successor, and forgets its own predecessors: a broker without a
 // store has a new id at each start.
-func (d *Directory) replace(old *row, successor message.BrokerID) {
+func (d *Directory) replace(old *row, by message.BrokerID) {
 	for _, r := range d.sortedRows() {
 		if r != old && r.Name == old.Name && r.Cause == network.Replaced {
 			d.forget(r)
@@ -266,8 +282,7 @@ func (d *Directory) replace(old *row, successor message.BrokerID) {
 	}
 	d.markRetired(old, network.Replaced)
 	old.emptiedAt = time.Time{}
-	// Many brokers have ActiveMQ's default name, so that name proves nothing.
-	if r := d.rows[successor]; r != nil && r.isFirstSeen && old.Name != "localhost" {
+	if r := d.rows[by]; r != nil && r.isFirstSeen && old.Name != network.DefaultBrokerName {
 		old.emptiedAt = time.UnixMilli(d.rt.Wall())
 		d.rt.Emit(event.Event{Kind: event.PeerEmptied, Peer: old.Name, Of: old.Name,
 			Text: old.Name + " has returned with an empty store; if its volume is not mounted, stop it" +
@@ -275,8 +290,9 @@ func (d *Directory) replace(old *row, successor message.BrokerID) {
 	}
 }
 
-// ChannelClosed records the end of a link that ChannelOpened has reported.
-func (d *Directory) ChannelClosed(peer message.BrokerID) {
+// ChannelClosed records the end of a link that ChannelOpened has reported. wasDead means that the
+// link has brought nothing since NameReused was notified of its peer.
+func (d *Directory) ChannelClosed(peer message.BrokerID, wasDead bool) {
 	r := d.rows[peer]
 	if r.state() != network.PeerLinked { // the table was full
 		return
@@ -286,15 +302,19 @@ func (d *Directory) ChannelClosed(peer message.BrokerID) {
 		return
 	}
 	r.AwaySince = d.rt.Wall()
-	successor := d.successors[peer]
+	next, hasNext := d.successors[peer]
 	delete(d.successors, peer)
+	// With roamingClients, brokers have different names. Elsewhere several may share one, so the peer
+	// counts as replaced only if it had died before its name was reused.
+	isSucceeded := (hasNext && wasDead) || (d.rt.Roaming && d.State(next.id) == network.PeerLinked)
 	switch {
 	case r.Latest.Retired:
 		d.retire(r, network.Removed)
-	case d.rt.Roaming && d.State(successor) == network.PeerLinked:
-		// With roamingClients, brokers have different names. Elsewhere many are called localhost.
-		d.replace(r, successor)
+	case isSucceeded && next.isTrusted:
+		d.replace(r, next.id)
 		d.notifyRetired(r)
+	case isSucceeded && !d.rt.Roaming:
+		d.forgetForUntrusted(r)
 	default:
 		d.reviewLater()
 	}

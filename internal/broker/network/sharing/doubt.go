@@ -323,7 +323,8 @@ func (g *group) askReturningPeer(l *link) {
 	}
 }
 
-// peerRetired releases the loans in doubt toward a peer that will not answer for them.
+// peerRetired releases the loans in doubt toward a peer that will not answer for them, or limits
+// their wait if the peer has only lost its name.
 func (t *Table) peerRetired(retired network.KnownPeer) {
 	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
 		g := t.byName[name]
@@ -331,8 +332,11 @@ func (t *Table) peerRetired(retired network.KnownPeer) {
 			continue
 		}
 		p := g.borrowerOf(retired.ID)
-		if p != nil && p.link == nil && p.absence.EndsWith(retired.Cause, t.Runtime.Roaming) {
+		isAbsent := p != nil && p.link == nil
+		if isAbsent && p.absence.EndsWith(retired, t.Runtime.Roaming) {
 			g.giveUp(p)
+		} else if isAbsent && p.absence.Timeout == network.UntilRetired {
+			g.awaitPeer(p)
 		}
 	}
 }
@@ -340,6 +344,7 @@ func (t *Table) peerRetired(retired network.KnownPeer) {
 // awaitPeer waits for what is left of the inDoubtTimeout of a peer that is away.
 func (g *group) awaitPeer(p *borrower) {
 	loop.Stop(&p.timer)
+	p.absence.LimitFor(g.t.Channels.Directory().Peer(p.peer))
 	left, isLimited := p.absence.Left(g.t.Runtime.Mono())
 	if !isLimited {
 		return

@@ -67,6 +67,7 @@ func New(d Deps, advisorySupport bool) *Table {
 	d.Consumers.Events.MemberCredited.Add(t.memberCredited)
 	d.Dests.Events.Unsubscribed.Add(t.subscriptionRemoved)
 	d.Channels.Directory().Retired.Add(t.peerRetired)
+	d.Channels.Directory().Forgotten.Add(t.peerRetired)
 	d.Sessions.GroupChanged.Add(func(name string) {
 		if g := t.byName[name]; g != nil && g.sub != nil {
 			g.changed()
