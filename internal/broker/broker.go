@@ -167,9 +167,9 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Conns: b.conns, Peers: b.peers, Access: b.access},
 		ingress.Config{StoreLimitBytes: o.StoreLimitBytes, FailIfNoSpace: o.SendFailIfNoSpace,
 			FailAfter: o.SendFailIfNoSpaceAfter, PopulateUserID: o.PopulateUserID,
-			HasCrashed:  o.Stored.HasCrashed,
+			HasCrashed: o.Stored.HasCrashed, ForgottenUntil: o.Stored.ForgottenUntil,
 			CreateTemps: o.CreateTempsOnSend, Advisories: o.Advisories, MaxIDs: o.MaxDuplicateIDs,
-			BytesBody: o.BytesBody})
+			BytesBody: o.BytesBody, DetourRecords: o.DetourRecords})
 	b.consumers.SetDeliveryIDs(b.ingress)
 	b.consumers.SetIntake(b.ingress)
 	b.ingress.Events.ForwardBlocked.Add(b.consumers.ForwardBlocked)

@@ -67,6 +67,9 @@ type Options struct {
 	Shrink uint
 	// HubLinks replaces network.HubLinks for the routes of spokes, so that tests need few brokers.
 	HubLinks int
+	// DetourRecords replaces the number of duplicate-detection records that the topics with durable
+	// subscriptions share, so that tests need few messages.
+	DetourRecords int
 	// MinIndexed replaces the depth from which a queue has indexes, so that tests need few messages.
 	MinIndexed int64
 
@@ -196,6 +199,7 @@ type Stored struct {
 	Jobs            []store.JobTotal
 	Records         []store.Record
 	HasCrashed      bool
+	ForgottenUntil  int64
 }
 
 // ReadStored reads the metadata of a store with the given headers, for a broker with the given
@@ -220,6 +224,9 @@ func ReadStored(st store.Store, headers []store.Header, memoryLimitBytes int64,
 	if s.HasCrashed, err = ingress.ReadCrashed(st); err != nil {
 		return s, err
 	}
+	if s.ForgottenUntil, err = ingress.ReadForgottenUntil(st); err != nil {
+		return s, err
+	}
 	if s.Jobs, err = st.JobTotals(); err != nil {
 		return s, err
 	}
@@ -233,5 +240,5 @@ func ReadStored(st store.Store, headers []store.Header, memoryLimitBytes int64,
 // MetaNames returns the names of the metadata records that every broker may write.
 func MetaNames() []string {
 	return append(peering.MetaNames(), journal.MetaNextID, journal.MetaNextSequence, peers.MetaName,
-		dest.MetaSelectors, ingress.MetaResendsExpected)
+		dest.MetaSelectors, ingress.MetaResendsExpected, ingress.MetaForgottenUntil)
 }

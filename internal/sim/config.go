@@ -33,6 +33,7 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	// A run must not depend on the memory of the host machine.
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
 	o.HubLinks = c.HubLinks
+	o.DetourRecords = c.DetourRecords
 	o.MinIndexed = minIndexed
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
 	// The groups of JAAS users are not in the file, nor are the permissions in a directory.

@@ -39,6 +39,8 @@ type NodeConfig struct {
 	File *config.Config
 	// Hosts are further addresses of the broker, as name or name:port.
 	Hosts []string
+	// DetourRecords is that of broker.Options. It needs a File.
+	DetourRecords int
 	// Forgets and AckLag are traits of ActiveMQ; see activemq.go.
 	Forgets bool
 	AckLag  time.Duration

@@ -34,6 +34,8 @@
 //	    connector acts as its userName locally and as its remoteUserName on the peer.
 //	broker a hubLinks=1 …
 //	    Filters and summarizes routes for its spokes from two peers or routes on, in place of 17.
+//	broker a detourRecords=512 …
+//	    Its durable topics share that many duplicate-detection records, in place of 262,144.
 //	broker a [replay=false] [level=7]
 //	    Any of replay, delay, selectorAware and rate adds a conditionalNetworkBridgeFilterFactory,
 //	    which forbids replay unless replay is given without a value. level is the protocol level that

@@ -45,6 +45,7 @@ type peerRecords struct {
 	peer           message.BrokerID
 	stored, memory series
 	limit          int // applies to each series
+	extension      int // is added to limit
 }
 
 // series lists record keys by number. keys[start] has the number first.
@@ -87,6 +88,34 @@ func (r *Records) of(peer message.BrokerID) *peerRecords {
 func (r *Records) RaiseLimit(peer message.BrokerID, limit int) {
 	l := r.of(peer)
 	l.limit = max(l.limit, limit)
+}
+
+// Extend changes by how many records the peer's series may exceed their limit.
+func (r *Records) Extend(peer message.BrokerID, by int) { r.of(peer).extension += by }
+
+// IsExtended reports whether the peer's series may exceed their limit.
+func (r *Records) IsExtended(peer message.BrokerID) bool { return r.of(peer).extension > 0 }
+
+// Surplus returns by how many records the peer's stored series, or its memory-only series, exceeds
+// the extended limit. The result is negative if there is room.
+func (r *Records) Surplus(peer message.BrokerID, ofStored bool) int {
+	l := r.of(peer)
+	s := &l.memory
+	if ofStored {
+		s = &l.stored
+	}
+	return len(s.keys) - s.start - l.limit - l.extension
+}
+
+// HasPrunedOthers reports whether records of any other peer have been pruned. For stored records,
+// their numbers show that after a restart too.
+func (r *Records) HasPrunedOthers(peer message.BrokerID) bool {
+	for id, l := range r.peers {
+		if id != peer && (l.stored.first > 1 || l.memory.first > 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // Restore adds a record from the store. Calls must be in ascending order of n.
@@ -244,10 +273,10 @@ func (r *Records) Confirm(key message.DedupKey) {
 // batches, so that one range deletion covers many.
 func (r *Records) Prune(peer message.BrokerID) (below uint64, ok bool) {
 	l := r.of(peer)
-	if over, at := l.memory.over(l.limit); over {
+	if over, at := l.memory.over(l.limit + l.extension); over {
 		r.prune(&l.memory, at)
 	}
-	if over, at := l.stored.over(l.limit); over {
+	if over, at := l.stored.over(l.limit + l.extension); over {
 		return r.prune(&l.stored, at)
 	}
 	return 0, false

@@ -33,7 +33,6 @@ type durables struct {
 	byKey         map[network.DurableKey]*Durable
 	byTopic       map[message.Destination][]*Durable
 	byPattern     nameindex.Index[*Durable]
-	patternCount  int
 	links         uint64 // the latest Binding.number
 	logged        int64  // the latest sequence in any topic log
 	earlierRuns   uint64 // the highest sequence that an earlier run can have put in a topic log
@@ -61,7 +60,6 @@ func (x *durables) add(s *Durable) {
 	for name := range s.topicNames() {
 		x.byTopic[name] = append(x.byTopic[name], s)
 	}
-	x.patternCount += len(s.patterns)
 }
 
 func (x *durables) remove(s *Durable) {
@@ -84,7 +82,6 @@ func (x *durables) remove(s *Durable) {
 	for _, pattern := range s.scope {
 		nameindex.Remove(&x.byPattern, pattern, s)
 	}
-	x.patternCount -= len(s.patterns)
 }
 
 // join links a new topic to the subscriptions that match it.
@@ -107,14 +104,6 @@ func (s *Durable) joinNamedTopics() {
 			s.join(d)
 		}
 	}
-}
-
-// DurableTopicCount returns an upper bound of the number of topics with durable subscriptions.
-func (r *Registry) DurableTopicCount() int {
-	if r.durables.patternCount > 0 {
-		return r.topicCount
-	}
-	return len(r.durables.byTopic)
 }
 
 // topicNames iterates over the distinct members that are not wildcards.

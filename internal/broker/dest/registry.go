@@ -74,10 +74,9 @@ type Registry struct {
 	owed  map[*Destination]*owedMessages
 	feeds map[*Destination]*queueFeed
 
-	byName     map[message.Destination]*Destination
-	last       *Destination   // the latest result of Find; one message causes several lookups
-	order      []*Destination // by id, including the queues of durable subscriptions
-	topicCount int            // of those that are not temporary
+	byName map[message.Destination]*Destination
+	last   *Destination   // the latest result of Find; one message causes several lookups
+	order  []*Destination // by id, including the queues of durable subscriptions
 	// names has the destinations of byName. It is nil until a wildcard needs it.
 	names     *nameindex.Index[*Destination]
 	temporary []*Destination
@@ -318,7 +317,6 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 		d.recovery = recovery.New(d.Policy.Recovery)
 	}
 	if name.Kind == message.Topic {
-		r.topicCount++
 		r.durables.join(d)
 	}
 	return d

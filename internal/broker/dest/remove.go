@@ -111,9 +111,6 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	if r.names != nil {
 		nameindex.Remove(r.names, d.Name, d)
 	}
-	if d.Name.Kind == message.Topic {
-		r.topicCount--
-	}
 	r.last = nil
 	r.leaveVirtual(d)
 	d.pageLoaded()

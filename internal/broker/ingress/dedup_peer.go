@@ -32,9 +32,9 @@ func (in *Ingress) checkPeerDuplicate(d *dest.Destination, s *Send) outcome {
 	}
 	state := s.lookup(d)
 	if state == audit.Unknown {
-		in.raiseLimitForDetours(d, s)
 		in.addRecord(d, s)
 		if d.Name.IsTopic() {
+			in.checkForgotten(d, s)
 			d.Dedup.SetAdmitted(s.key, in.rt.Sequence()+1)
 		}
 		return proceed
@@ -107,6 +107,11 @@ func (in *Ingress) addRecord(d *dest.Destination, s *Send) {
 			s.ConfirmWhenSafe()
 		})
 	}
+	in.keepForDetours(d, s)
+	in.pruneRecords(d, peer)
+}
+
+func (in *Ingress) pruneRecords(d *dest.Destination, peer message.BrokerID) {
 	if below, ok := d.Dedup.Prune(peer); ok {
 		in.dropRecords(d, peer, below)
 	}
@@ -147,18 +152,6 @@ func recordLimit(d *dest.Destination, peer *network.Peer) int {
 		windows += len(d.Consumers)
 	}
 	return min(maxDedupRecords, max(MinDedupRecords, 2*min(peer.Prefetch, MaxPeerPrefetch)*windows))
-}
-
-// raiseLimitForDetours keeps more records for a topic with durable subscriptions that several
-// routes may lead to. When a broken route comes back, it delivers everything that the others have
-// brought meanwhile. All such topics and peers share maxDedupRecords.
-func (in *Ingress) raiseLimitForDetours(d *dest.Destination, s *Send) {
-	if len(d.Bindings) == 0 || !s.Message.Persistent {
-		return
-	}
-	if n := in.peers.Count(); n >= 2 || len(s.Message.BrokerPath) >= 2 {
-		d.Dedup.RaiseLimit(s.Peer.ID, maxDedupRecords/(in.dests.DurableTopicCount()*max(2, n)))
-	}
 }
 
 // offerToNewSubscribers publishes a duplicate topic message to the subscribers that have come since

@@ -44,5 +44,5 @@
 // are loaded together, because a message may come again by another peer or from its producer. They
 // are pruned by count, and dropped for a peer that has not been seen for peers.RetentionDays. A
 // peer does not report what it has settled durably, because that would cost a second sync for each
-// forward.
+// forward. Topics with durable subscriptions keep more records (dedup_detour.go).
 package ingress

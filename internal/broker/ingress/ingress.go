@@ -25,6 +25,8 @@ type Config struct {
 	FailAfter      time.Duration
 	PopulateUserID bool                          // populateJMSXUserID
 	HasCrashed     bool                          // the result of ReadCrashed
+	ForgottenUntil int64                         // the result of ReadForgottenUntil
+	DetourRecords  int                           // see broker.Options
 	CreateTemps    bool                          // allowTempAutoCreationOnSend
 	Advisories     bool                          // advisorySupport
 	MaxIDs         int                           // maxDuplicateIds; 0 for DefaultMaxIDs
@@ -133,6 +135,7 @@ type Ingress struct {
 	peering Peering
 	commits CommitQueue
 	crashes crashes
+	detours detours
 	// lastSends has the failover clients that a stop has finished.
 	lastSends map[message.ConnectionID]network.LastSends
 	// vanished has, for the connections in resenders that have broken, when they did; monotonic.
@@ -174,8 +177,8 @@ func New(d Deps, c Config) *Ingress {
 		peers: d.Peers, access: d.Access, senders: map[*conn.Conn]*Sender{},
 		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{},
 		replies: newReplies(d.Peers.Count() > 0), skews: map[message.Destination]*Skew{},
-		endedTemps: endedTemps{},
-		crashes:    newCrashes(c.HasCrashed), vanished: map[message.ConnectionID]time.Duration{}}
+		endedTemps: endedTemps{}, detours: detours{forgottenUntil: c.ForgottenUntil},
+		crashes: newCrashes(c.HasCrashed), vanished: map[message.ConnectionID]time.Duration{}}
 	d.Dests.Events.Removed.Add(in.forgetResenders)
 	d.Dests.Events.Removed.Add(in.forgetAllIDs)
 	d.Dests.Events.Removed.Add(in.keepRepliesOf)

@@ -72,9 +72,12 @@ func (e *Entry) HandTo(owner any) { e.Owner = owner }
 // MarkStored records that a write of the entry's record has begun. Queue.Committed ends it.
 func (e *Entry) MarkStored(write any) { e.Stored, e.PendingWrite = true, write }
 
-// canEvict reports whether the entry can be restored from a record. Records do not have the
-// redelivery count.
-func (e *Entry) canEvict() bool { return (e.Durable || e.Spilled) && e.Redelivery == 0 }
+// canEvict reports whether the entry can be restored from a record. A record has only the
+// redelivery count with which the message has arrived.
+func (e *Entry) canEvict() bool {
+	return (e.Durable || e.Spilled) &&
+		(e.Redelivery == 0 || e.Redelivery == e.Message.RedeliveryCounter)
+}
 
 // noteUnused records that the sequences from <= seq < e.Seq have no entry. Band 0 does not need it.
 func (e *Entry) noteUnused(from uint64) {

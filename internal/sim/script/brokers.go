@@ -45,6 +45,7 @@ func (s *Script) broker(l line) error {
 		HubLinks: l.number("hubLinks", 0),
 		Hosts:    strings.Split(l.option("hosts", ""), ","),
 		Members:  l.amount("members", 0, maxVoters), Learners: l.amount("learners", 0, maxVoters)}
+	c.DetourRecords = l.number("detourRecords", 0)
 	if c.Name == "" || s.w.Node(c.Name) != nil {
 		return errors.New("a broker needs a unique name")
 	}
