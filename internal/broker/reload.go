@@ -12,7 +12,9 @@ import (
 // Declare creates those of the named destinations that do not exist.
 func (b *Broker) Declare(names []message.Destination) {
 	for _, name := range names {
-		b.dests.Get(b.separator.Convert(name)).Expected = true
+		d := b.dests.Get(b.separator.Convert(name))
+		d.Expected = true
+		b.dests.Events.Declared.Notify(d.Name)
 	}
 }
 

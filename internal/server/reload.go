@@ -151,6 +151,7 @@ func (r *reloader) changeDestinations(changed []string, now *config.Broker) (lat
 	}
 	if slices.ContainsFunc(changed, isVirtualSetting) {
 		b.core.ChangeVirtual(now.Virtual)
+		b.core.Declare(now.Destinations) // a new rule may feed a declared queue
 		report("virtual destinations changed")
 	}
 	if slices.Contains(changed, "destinations") {

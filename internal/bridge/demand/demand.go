@@ -51,6 +51,8 @@ type Demand struct {
 	Alone   bool             // it is not a conduit: no other consumer may join
 	Durable bool
 	Renewed bool // it replaces a demand that was subscribed
+	// Offloads means that the local broker has asked for it; see network.Channel.Offload.
+	Offloads bool
 	// Creator is the user who has created a temporary Dest, if a member's advisory has named one.
 	Creator network.User
 

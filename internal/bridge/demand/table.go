@@ -212,6 +212,25 @@ func (t *Table[E]) AddStatic() {
 	}
 }
 
+// AddOffload creates a demand with one static member, which no consumer joins.
+func (t *Table[E]) AddOffload(queue message.Destination) E {
+	d := Demand{Dest: queue, Alone: true, Offloads: true}
+	d.join(Member{ID: message.ConsumerID{Session: -1}, Static: true, selectors: []string{""}}, nil)
+	return t.Insert(d)
+}
+
+// RemoveOffload removes the member that AddOffload has added, and returns its demand.
+func (t *Table[E]) RemoveOffload(queue message.Destination) (empty []E) {
+	for _, e := range t.byDestination[queue] {
+		if d := e.base(); d.Offloads && len(d.Members) > 0 {
+			d.memberSet = memberSet{}
+			d.Selectors = selectorset.Set{}
+			empty = append(empty, e)
+		}
+	}
+	return empty
+}
+
 // AddSynthetic adds a member without a selector that the peer has not advertised, such as a
 // placeholder for offline subscribers. Remove takes it out again. paths are as the peer sees them.
 func (t *Table[E]) AddSynthetic(e E, id message.ConsumerID, path []message.BrokerID,

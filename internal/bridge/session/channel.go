@@ -25,6 +25,7 @@ func (s *Session) openChannel() {
 		ConsumerTTL: o.ConsumerTTL, MessageTTL: o.MessageTTL, FollowDevices: o.FollowsDevices(),
 		FollowsAuto: o.FollowsDevicesAuto(), InDoubtTimeout: o.InDoubtTimeout}
 	s.channel.Carrier = carrier{s}
+	s.channel.Offload = s.offload
 	s.watchInput()
 	if !s.accepted && terms.HasLists() {
 		s.channel.Carries = func(d message.Destination) bool {

@@ -161,6 +161,15 @@ func (s *Session) onMembersRemoved(empty []*demandSub) {
 	s.describeChanges()
 }
 
+// offload implements network.Channel.Offload.
+func (s *Session) offload(queue message.Destination, on bool) {
+	if on {
+		s.open(s.table.AddOffload(queue))
+	} else {
+		s.onMembersRemoved(s.table.RemoveOffload(queue))
+	}
+}
+
 // open subscribes on the local broker if d is not subscribed and may be.
 func (s *Session) open(d *demandSub) {
 	if s.phase != Running || s.stopping || d.Durable && d.dormant() {
@@ -200,7 +209,8 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 		RemoteDemand: d.described, SeveralQueues: d.severalQueues(),
 		Hopwire: s.hello.HopwireLevel > 0, ForwardAhead: s.opts.ForwardAhead, Renewed: d.Renewed,
 		As: s.principal, Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun(),
-		Decreased: s.opts.DecreaseNetworkConsumerPriority, HasLoggedIn: s.accepted}
+		Decreased: s.opts.DecreaseNetworkConsumerPriority, HasLoggedIn: s.accepted,
+		Offloads: d.Offloads}
 	// Both halves of a duplex bridge have the same TTL.
 	sub.OneHop = d.Dest.IsAdvisory() && !sub.Static && sub.Hopwire && !s.table.Routed &&
 		s.opts.ConsumerTTL == 1

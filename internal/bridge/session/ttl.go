@@ -21,6 +21,7 @@ func (d *demandSub) ttlAllows(c network.Candidate) (passes, isReturn bool) {
 	m := c.Message()
 	switch {
 	case d.described.Routed, d.usesTargets():
+	case d.Offloads && d.session.table.Routed: // Like a route, it leads to a broker at any distance.
 	case d.requester != nil && d.requester.isTrusted && c.Replay().OwnerHasLeft:
 		// The reply has reached its requester's broker within the TTL, and now follows the requester.
 	case d.session.ttlPasses(m, d.destinationOf(m), 0):

@@ -197,6 +197,8 @@ type Bridge interface {
 type Events struct {
 	// Created is not notified of the destinations that a start restores from the store.
 	Created, Removed core.Listeners[*Destination]
+	// Declared is notified of each destination that a reloaded configuration declares.
+	Declared core.Listeners[message.Destination]
 	// OwnerChanged is notified when the path to the owner of a temporary destination changes.
 	OwnerChanged core.Listeners[*Destination]
 	// CreatorLearned is notified when the creator of an existing temporary destination becomes known.

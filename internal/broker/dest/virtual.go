@@ -325,8 +325,15 @@ func (d *Destination) hasSubscriberFor(m *message.Message) bool {
 	return slices.ContainsFunc(d.Bridges, func(b Bridge) bool {
 		own, now := m.Clone(), d.r.rt.Mono()
 		own.Destination = d.Name
-		return !IsFinalRefusal(b.Decide(d, own, 0, now, now))
+		return !b.Subscription().Offloads && !IsFinalRefusal(b.Decide(d, own, 0, now, now))
 	})
+}
+
+// HasConsumersAnywhere reports whether a queue has a consumer, or a bridge other than one that only
+// offloads it.
+func (d *Destination) HasConsumersAnywhere() bool {
+	return len(d.Consumers) > 0 ||
+		slices.ContainsFunc(d.Bridges, func(b Bridge) bool { return !b.Subscription().Offloads })
 }
 
 // hasConsumerFor reports whether a local consumer of the queue wants a message.

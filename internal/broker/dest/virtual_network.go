@@ -153,7 +153,8 @@ func (d *Destination) leadsBeyond(earlier network.FedQueue, m *message.Message) 
 	beyond := false
 	for _, b := range d.Bridges {
 		sub := b.Subscription()
-		if message.Visited(m.BrokerPath, sub.Peer) || IsFinalRefusal(b.Decide(d, m, 0, now, now)) {
+		if sub.Offloads || message.Visited(m.BrokerPath, sub.Peer) ||
+			IsFinalRefusal(b.Decide(d, m, 0, now, now)) {
 			continue
 		}
 		if earlier.Covers(sub) || d.isKnownUpstream(sub.ConsumersBroker(), m) {

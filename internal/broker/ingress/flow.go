@@ -103,6 +103,7 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 // blockOrRefuse handles a send that has no space. at is the destination that is full.
 func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send, k class,
 	reason message.Reason) outcome {
+	in.Events.NoSpace.Notify(reason)
 	d := q.dest
 	memorySoon := reason == message.MemoryFull && (at.OwesRetained() || in.dests.Temp.WillFree(at))
 	freedSoon := memorySoon || (reason == message.StoreFull && in.awaitsKept(at))
@@ -332,6 +333,15 @@ func (in *Ingress) DropReason(q *dest.Destination, stored bool) message.Reason {
 		return ""
 	}
 	return reason
+}
+
+// IsInTheWay reports whether a queue has messages in a space that is full, and that does not become
+// free by itself.
+func (in *Ingress) IsInTheWay(q *dest.Destination) bool {
+	if q.StoredCount() > 0 && (q.FullQuota() != nil || (in.StoreFull(q) && !in.awaitsKept(q))) {
+		return true
+	}
+	return q.Queue.Len() > q.StoredCount() && in.MemoryShortage(q) != "" && !in.dests.Temp.WillFree(q)
 }
 
 // FailsIfNoSpace reports whether sendFailIfNoSpace applies to a destination.

@@ -56,6 +56,8 @@ type Events struct {
 	ProducerFinished core.Listeners[*Producer]
 	// MemoryFull is notified for each send that finds a memory limit reached.
 	MemoryFull core.Listeners[MemoryFull]
+	// NoSpace is notified for each send that is blocked or refused for a shortage.
+	NoSpace core.Listeners[message.Reason]
 	// ForwardBlocked is notified when flow control has blocked a peer's send.
 	ForwardBlocked core.Listeners[*dest.Destination]
 }

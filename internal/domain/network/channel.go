@@ -27,6 +27,8 @@ type Channel struct {
 	Forwards, Receives bool
 	Carrier            Carrier
 	Lender             Lender
+	// Offload starts or stops forwarding a queue for which the peer has no consumer.
+	Offload func(queue message.Destination, on bool)
 	// AfterDemand calls f in a later event, once this broker has passed on every advisory that the
 	// peer has sent so far about the consumers on broker origin.
 	AfterDemand func(origin message.BrokerID, f func())

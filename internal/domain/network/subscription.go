@@ -39,6 +39,9 @@ type Subscription struct {
 	Successor int64
 	// Static means that the subscription comes from the configuration and not from consumers.
 	Static bool
+	// Offloads means that the subscription comes from Channel.Offload. It is Static too. It is not
+	// advertised, because it would draw other brokers' messages to a broker that is full.
+	Offloads bool
 	// OneHop marks the advisory subscription of a Hopwire peer whose consumerTTL is 1. That peer acts
 	// only on this broker's own consumers.
 	OneHop bool

@@ -105,6 +105,9 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	}
 	n.attachMembers()
 	p.topics.RoutesChanged(s.Info.Destination)
+	if s.Offloads {
+		return nil
+	}
 	p.dests.CacheSelectors(s.Info, s.Selectors)
 	p.advisories.SubscriptionOpened(s)
 	if s.Info.Destination.IsAdvisory() {
@@ -185,6 +188,9 @@ func (n *subscription) createWildcardQueue() {
 
 // wildcardMatches reports whether a wildcard matches a destination that the bridge may read.
 func (n *subscription) wildcardMatches(pattern, name message.Destination) bool {
+	if n.sub.Offloads { // the pattern is the name of one queue
+		return pattern == name && n.perms.MayReceive(name)
+	}
 	return (n.sub.Static && policy.Matches(pattern, name) ||
 		n.p.dests.WildcardMatches(pattern, name)) &&
 		n.perms.MayReceive(name)
@@ -232,7 +238,7 @@ func (n *subscription) applyDemand(c cursor) {
 // Describe implements bridge.Local.
 func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 	n := p.subs.byID[id]
-	if n == nil {
+	if n == nil || n.sub.Offloads {
 		return
 	}
 	old := n.sub.RemoteDemand
@@ -322,8 +328,10 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 	p.topics.RoutesChanged(n.sub.Info.Destination)
 	n.reportLostTopicMessages()
 	n.cursors, n.topics, n.delayed = nil, nil, nil
-	p.dests.UncacheSelectors(n.sub.Info)
-	p.advisories.SubscriptionClosed(n.sub)
+	if !n.sub.Offloads {
+		p.dests.UncacheSelectors(n.sub.Info)
+		p.advisories.SubscriptionClosed(n.sub)
+	}
 	p.temps.RemoveWithdrawn(n.members)
 	p.ingress.SpaceFreed()
 }

@@ -28,6 +28,9 @@ func (n *subscription) Gate(now time.Duration) message.Decision {
 		return message.RefusedUntilReady(message.Rerouting)
 	}
 	n.wakeIfDeserted() // The queue checks the gates after each change of its consumers.
+	if n.sub.Offloads && len(n.cursors) > 0 && n.cursors[0].dest.HasConsumersAnywhere() {
+		return message.RefusedUntilReady(message.NoDemand) // the messages are for that consumer
+	}
 	v := n.sub.Filter.Gate(now)
 	if v.Outcome == message.Deliver && !n.hasCapacity() {
 		return message.RefusedUntilReady(message.RemoteWindowFull)

@@ -20,5 +20,6 @@
 // that have changed last replace the earlier ones.
 //
 // Without roamingClients, a queue exists only on the brokers whose messages may reach its
-// consumers, and a deletion destroys no other broker's messages (homes.go).
+// consumers, and a deletion destroys no other broker's messages (homes.go). A queue that fills a
+// broker where it has never had a consumer is forwarded to a broker where it has (offload.go).
 package virtualqueues

@@ -16,9 +16,9 @@ import (
 )
 
 // Without roamingClients, two sites may use one name for the queues of different applications. So
-// no broker speaks for another. A broker on which a client has consumed the queue is a home of it,
-// until the queue is deleted there. It says so to each broker whose messages may reach it, and
-// those keep a copy of the queue for as long as they know a home.
+// no broker speaks for another. A broker whose file declares the queue, or on which a client has
+// consumed it, is a home of the queue until the queue is deleted there. It says so to each broker
+// whose messages may reach it, and those keep a copy of the queue for as long as they know a home.
 //
 // A copy that has lost its last home is removed if it is empty. Otherwise it keeps its messages,
 // and is fed only while a consumer asks for it.
@@ -46,6 +46,9 @@ type home struct {
 	Inactive bool `json:"inactive,omitempty"`
 	// Spans are those of this broker's best paths to Broker.
 	Spans []channels.Span `json:"spans"`
+	// Via is the peer that has passed the statement on to this broker. It is "" on Broker itself, and
+	// in the records and commands of release 0.10.0.
+	Via message.BrokerID `json:"via,omitempty"`
 }
 
 // homeUpdate is a home as it is sent, with the Spans of the sender.
@@ -85,6 +88,11 @@ type homes struct {
 	// restored has the queues that existed at the start without a known home.
 	restored map[string]bool
 	sweptAt  int64 // when forgetOldDeletions last ran, in ms since the epoch
+
+	offloads []*offload
+	// hasLackedSpace means that a send has found no space since reviewOffloads last ran. isReviewing
+	// means that it will run again.
+	hasLackedSpace, isReviewing bool
 }
 
 func (v *Table) startHomes(records []store.Record) {
@@ -100,7 +108,12 @@ func (v *Table) startHomes(records []store.Record) {
 			t.restored[d.Name.Name] = true
 		}
 		t.applyTo(d)
+		if d.Expected {
+			t.becomeHome(d.Name)
+		}
 	}
+	v.dests.Events.Declared.Add(t.becomeHome)
+	v.ingress.Events.NoSpace.Add(t.onNoSpace)
 	v.dests.Events.Removed.Add(t.onRemoved)
 	v.dests.Events.SelectorsCached.Add(t.onSelectors)
 	v.consumers.Events.Opened.Add(t.onConsumer)
@@ -200,9 +213,14 @@ func (t *homes) onConsumer(c *consumer.Consumer) {
 		return
 	}
 	for _, name := range c.Members() {
-		if t.covers(name) && t.dests.Exists(name) && !t.isHome(name.Name) {
-			t.state(name.Name, home{})
-		}
+		t.becomeHome(name)
+	}
+}
+
+// becomeHome makes this broker a home of a destination, if that is a virtual topic's queue.
+func (t *homes) becomeHome(name message.Destination) {
+	if t.covers(name) && t.dests.Exists(name) && !t.isHome(name.Name) {
+		t.state(name.Name, home{})
 	}
 }
 
@@ -340,6 +358,9 @@ func (t *homes) onHome(l *channels.Link, body string) (valid bool) {
 	if !t.mayHear(l, &u) {
 		return true
 	}
+	// The peer leads to the home unless it has the statement from this broker, or cannot say.
+	leadsHome := l.Peer == u.Broker || (u.Via != "" && u.Via != t.rt.ID)
+	u.Via = l.Peer
 	q := t.queues[u.Name]
 	switch old := q.find(u.Broker); {
 	case old == nil && q != nil && len(q.Homes) >= maxHomes && q.hasHome():
@@ -350,7 +371,9 @@ func (t *homes) onHome(l *channels.Link, body string) (valid bool) {
 		return true
 	case old != nil && u.Time == old.Time:
 		var isNew bool
-		if u.Spans, isNew = joinSpans(old.Spans, u.Spans...); !isNew {
+		u.Spans, isNew = joinSpans(old.Spans, u.Spans...)
+		replacesVia := leadsHome && !u.Deleted && !t.channels.Directory().Counts(old.Via)
+		if !isNew && !replacesVia {
 			return true
 		}
 	}

@@ -25,6 +25,6 @@ func TestTheStateOfAVirtualTopicsQueueKeepsItsBytes(t *testing.T) {
 
 func TestTheRecordOfAQueuesHomesKeepsItsKeys(t *testing.T) {
 	golden.JSON[sharedQueue](t, `{"version":1, "homes":[{"broker":"ID:a", "time":5,
-		"deleted":true, "inactive":true, "spans":[{"maxHops":3, "distance":1, "routed":true}]}],
-		"own":true}`)
+		"deleted":true, "inactive":true, "spans":[{"maxHops":3, "distance":1, "routed":true}],
+		"via":"ID:b"}], "own":true}`)
 }
