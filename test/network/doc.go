@@ -167,6 +167,9 @@
 //	    An anonymous application has no client id of its own. sub and converse take that option too.
 //	    type is the JMSType, and any unknown option becomes a property.
 //	    copy=C begins with the properties of the last message that C has received.
+//	send a topic://T fanout=F …
+//	    Sends as one connection of the fanout transport F. The same sends to another broker have the
+//	    same ids and names.
 //	pool a,b,c q.orders [n=30] [groups=4] [fresh=3] [commit=2] [each=3s] [within=5s] …
 //	    Sends to the brokers in turn, each message as soon as the previous one is confirmed, and
 //	    advances the time until the last one is. fresh begins a new group after that many messages,

@@ -29,6 +29,7 @@ type Producers struct {
 type producerState struct {
 	producer  message.ProducerID
 	used      *message.SequenceWindow
+	first     int64      // the number with which it has become known; 0 if it was read from the store
 	in        *list.List // awaited or others
 	at        *list.Element
 	stored    bool                    // the store has some of its numbers; implies in == resenders
@@ -83,7 +84,8 @@ func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool)
 	w := p.last
 	if w == nil || w.producer != id.Producer {
 		if w = p.known[id.Producer]; w == nil {
-			w = &producerState{producer: id.Producer, used: message.NewSequenceWindow(p.depth)}
+			w = &producerState{producer: id.Producer, used: message.NewSequenceWindow(p.depth),
+				first: id.Sequence}
 			p.known[id.Producer] = w
 		}
 		p.last = w
@@ -107,6 +109,17 @@ func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool)
 func (p *Producers) Has(id message.MessageID) bool {
 	w := p.known[id.Producer]
 	return w != nil && Numbered(id) && (w.used.Has(id.Sequence) || w.recalled.has(id.Sequence))
+}
+
+// MayHave reports whether a failover producer has used a number here, or may have before its window
+// has moved on.
+func (p *Producers) MayHave(id message.MessageID) bool {
+	w := p.known[id.Producer]
+	if w == nil || !w.failover || !Numbered(id) {
+		return false
+	}
+	mayHavePassed := w.first > 0 && id.Sequence >= w.first && w.used.Passed(id.Sequence)
+	return mayHavePassed || w.used.Has(id.Sequence)
 }
 
 // Forgot reports whether a number is below its producer's window, and Recall has not been called

@@ -69,14 +69,15 @@ type Destination struct {
 	archive          *Archive // nil until a consumed message is kept or looked for
 	attached         []any    // see Attachment
 
-	bySelector selectorIndexes
-	fanOut     *fanOut          // nil unless it is a virtual destination
-	fedByPeer  bool             // a virtual topic has given it a copy of a peer's message
-	warnedFed  bool             // see warnFedTwice
-	recovery   *recovery.Buffer // messages for retroactive consumers, or nil
-	trimming   bool             // a timer will trim recovery
-	retaining  bool             // recovery has a retained message
-	deadLetter *audit.Producers // topic messages that have expired and been dead-lettered
+	bySelector  selectorIndexes
+	fanOut      *fanOut          // nil unless it is a virtual destination
+	fedByPeer   bool             // a virtual topic has given it a copy of a peer's message
+	fedByClient bool             // see NoteClientCopy
+	warnedFed   bool             // see warnFedTwice
+	recovery    *recovery.Buffer // messages for retroactive consumers, or nil
+	trimming    bool             // a timer will trim recovery
+	retaining   bool             // recovery has a retained message
+	deadLetter  *audit.Producers // topic messages that have expired and been dead-lettered
 }
 
 // Counts are a destination's totals since the broker's start.

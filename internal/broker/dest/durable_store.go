@@ -36,7 +36,7 @@ func (d *Destination) storeForDurables(m *message.Message, k Deposit) {
 	}
 	k.published = d.r.publishedAt(k)
 	// The peers are first, because the record that all subscriptions share has a field for them.
-	if slices.ContainsFunc(d.PeerBindings, func(h *Binding) bool { return h.Sub.Metadata.Claimed() }) {
+	if slices.ContainsFunc(d.PeerBindings, isClaimed) {
 		k = d.r.hooks.Router.StoreForPeers(d, k)
 	}
 	for _, h := range groups {

@@ -92,14 +92,18 @@ func (d *Destination) publish(m *message.Message) {
 		d.Trace(trace.Dropped, message.NoConsumer, m)
 	}
 	taken := d.offerToConsumers(m) || len(d.Bridges) > 0
-	if len(d.Bindings) > 0 && len(d.Bridges) > 0 {
-		r.hooks.Router.PublishToPeers(d, m)
-	} else {
-		for _, b := range d.Bridges {
-			b.Publish(d, m)
-		}
-	}
+	d.publishToPeers(m)
 	r.Events.Enqueued.Notify(Enqueued{Target{d, m}, taken})
+}
+
+func (d *Destination) publishToPeers(m *message.Message) {
+	if len(d.Bindings) > 0 && len(d.Bridges) > 0 {
+		d.r.hooks.Router.PublishToPeers(d, m)
+		return
+	}
+	for _, b := range d.Bridges {
+		b.Publish(d, m)
+	}
 }
 
 // Consume removes an entry that a consumer or a peer has taken. The sender need not wait for the
@@ -212,10 +216,11 @@ type Staged struct {
 	// OverLimit says that the messages are enqueued although there is no space.
 	OverLimit bool
 
-	r       *Registry
-	owner   Transaction
-	entries []Ref
-	later   []Target // for topics and message handlers
+	r        *Registry
+	owner    Transaction
+	entries  []Ref
+	later    []Target // for topics and message handlers
+	forPeers []Target // see PutSecondCopy
 
 	retained []message.Destination // the topics for which the commit stores a retained message
 	number   int64                 // orders such commits; 0 if retained is empty
@@ -326,6 +331,9 @@ func (s *Staged) Release() {
 				s.r.Events.Enqueued.Notify(Enqueued{Target: Target{d, e.Message}})
 			}
 		}
+	}
+	for _, t := range s.forPeers { // a peer has brought these, so they are older than the others
+		t.Dest.publishToPeers(t.Message)
 	}
 	for _, t := range s.later {
 		t.Dest.Unpin()

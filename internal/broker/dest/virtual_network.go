@@ -264,8 +264,7 @@ func (d *Destination) RestoreFed(m *message.Message, detour int) {
 // from the same peer. A copy from another peer does not count: two brokers could each drop the
 // other's copy and leave none.
 func (d *Destination) WasFed(peer message.BrokerID, m *message.Message) bool {
-	if !d.fedByPeer || message.Visited(m.BrokerPath, d.r.rt.ID) ||
-		!d.r.virtual.fedByPeers.HasID(&m.ID, d.copyKey(peer, m.OriginalDestination)) {
+	if !d.HasCopyFrom(peer, m) || message.Visited(m.BrokerPath, d.r.rt.ID) {
 		return false
 	}
 	d.warnFedTwice()

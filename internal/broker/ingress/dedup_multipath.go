@@ -46,6 +46,7 @@ func (in *Ingress) Forwarded(d *dest.Destination, m *message.Message, to *networ
 		if d.Producers != nil {
 			d.Producers.MarkForwarded(m.ID)
 		}
+		d.NoteCopyForwarded(m)
 	case d.Dedup != nil:
 		in.markForwarded(d, m, to)
 	default:

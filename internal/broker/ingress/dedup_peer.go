@@ -33,6 +33,7 @@ func (in *Ingress) checkPeerDuplicate(d *dest.Destination, s *Send) outcome {
 	state := s.lookup(d)
 	if state == audit.Unknown {
 		in.addRecord(d, s)
+		in.checkSentHereToo(d, s)
 		if d.Name.IsTopic() {
 			in.checkForgotten(d, s)
 			d.Dedup.SetAdmitted(s.key, in.rt.Sequence()+1)
@@ -73,10 +74,16 @@ func (s *Send) lookup(d *dest.Destination) audit.State {
 	switch {
 	case d.Dedup.Lookup(s.key) != audit.Unknown:
 		return d.Dedup.Covers(s.key, s.pathHash)
-	case !message.Visited(m.BrokerPath, s.in.rt.ID) && hasLocalCopy(d, m.ID), d.WasFed(s.Peer.ID, m):
+	case s.wasSentHere(d), d.WasFed(s.Peer.ID, m):
 		return audit.Pending
 	}
 	return audit.Unknown
+}
+
+// wasSentHere reports whether d has a peer's message from that message's producer too.
+func (s *Send) wasSentHere(d *dest.Destination) bool {
+	m := s.Message
+	return !message.Visited(m.BrokerPath, s.in.rt.ID) && (hasLocalCopy(d, m.ID) || d.HasClientCopy(m))
 }
 
 // recordCoversCopies reports whether a durable record proves that the message's copies are durable.
@@ -160,6 +167,9 @@ func (in *Ingress) offerToNewSubscribers(d *dest.Destination, s *Send) (offered 
 	m := s.Message
 	isRetained := m.Arrival != 0 // package retained serves the new subscribers
 	if !d.Name.IsTopic() || s.purpose != Now || isRetained || m.Expired(in.rt.Wall()) {
+		return false
+	}
+	if s.wasSentHere(d) { // without a record, all subscribers would count as new
 		return false
 	}
 	sequence := d.Dedup.Admitted(s.key)

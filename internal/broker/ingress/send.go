@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
 )
 
 // Send is one message on its way into the broker, until its sender has been answered.
@@ -261,7 +262,15 @@ func (in *Ingress) deliver(s *Send) outcome {
 	in.expectResends(s)
 	putsBefore := in.journal.Puts()
 	first := true
+	mayBeFannedOut := s.mayBeFannedOut()
+	var firstCopies []store.DestID // where a peer has brought the message
 	in.dests.Resolve(s.Message, in.journal.NextID(), func(t dest.Target) {
+		if mayBeFannedOut && s.isSecondCopy(t) {
+			s.CountDuplicate(t.Dest)
+			t.Dest.PutSecondCopy(t.Message, s)
+			firstCopies = append(firstCopies, t.Dest.ID)
+			return
+		}
 		if first {
 			in.warnIfScheduled(t.Dest, s)
 		}
@@ -281,6 +290,9 @@ func (in *Ingress) deliver(s *Send) outcome {
 			return finished
 		}
 		in.journal.AllowLinger()
+	}
+	if len(firstCopies) > 0 {
+		in.journal.WhenDurableOf(firstCopies, s.awaitWrite())
 	}
 	s.ConfirmWhenSafe()
 	return finished

@@ -151,11 +151,20 @@ func (s *Send) Commit(to *dest.Staged, ids *TransactionIDs) (original []store.De
 		return nil
 	}
 	putsBefore := in.journal.Puts()
-	in.dests.Resolve(s.Message, s.before, to.Put)
+	mayBeFannedOut := s.mayBeFannedOut()
+	in.dests.Resolve(s.Message, s.before, func(t dest.Target) {
+		if mayBeFannedOut && s.isSecondCopy(t) {
+			s.CountDuplicate(t.Dest)
+			to.PutSecondCopy(t)
+			original = append(original, t.Dest.ID)
+		} else {
+			to.Put(t)
+		}
+	})
 	if in.journal.Puts() > putsBefore {
 		in.storeProducerSequence(s)
 	}
-	return nil
+	return original
 }
 
 // StoredCopies returns how many records the message will have in the store.

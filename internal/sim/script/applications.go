@@ -257,13 +257,14 @@ func (s *Script) send(l line, n *sim.Node) error {
 // producer returns the application that sends for a line, connected if the broker is up.
 func (s *Script) producer(l line, n *sim.Node) *sim.Client {
 	name := cmp.Or(l.as(), "P"+n.Name())
+	fanout := l.option("fanout", "") // clients with one name give their messages the same ids
 	c := s.sender[name]
 	if c == nil {
-		c = s.w.Client(name)
+		c = s.w.Client(cmp.Or(fanout, name))
 		s.sender[name] = c
 	}
 	logIn(c, l)
-	switch failover := l.has("failover"); {
+	switch failover := l.has("failover") || fanout != ""; {
 	case c.Node() == n:
 	case failover:
 		c.Reconnect(n)
@@ -304,7 +305,10 @@ func (s *Script) messageOf(l line) (spec sim.MessageSpec, err error) {
 
 func (s *Script) sendNext(c *sim.Client, m sim.MessageSpec, left int, every time.Duration) {
 	for ; left > 0; left-- {
-		s.numbers[c.Send(m, func(error) {})] = len(s.numbers)
+		id := c.Send(m, func(error) {})
+		if _, isNamed := s.numbers[id]; !isNamed || c.Node() == nil {
+			s.numbers[id] = len(s.numbers)
+		}
 		if every > 0 && left > 1 {
 			s.w.After(every, func() { s.sendNext(c, m, left-1, every) })
 			return
