@@ -229,8 +229,9 @@
 //	    Subscribes or unsubscribes.
 //	publish D a/b [text=online] [n=30] [every=10ms] [qos=1] [retain] [empty]
 //	    Without text, the payloads are p0, p1 … in the order of the commands.
-//	heard D E [topics]
-//	    Prints the payloads that arrived since the last heard. A retained one has an asterisk.
+//	heard D E [topics] [dups]
+//	    Prints the payloads that arrived since the last heard. A retained one has an asterisk. dups
+//	    shows the DUP flag too.
 //	devices [D E]
 //	    Prints the state of each device's connections.
 //

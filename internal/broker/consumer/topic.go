@@ -16,8 +16,15 @@ func (c *Consumer) Backlog() *dest.Backlog { return &c.backlog }
 
 // Publish implements dest.Consumer.
 func (c *Consumer) Publish(topic *dest.Destination, m *message.Message) bool {
-	if c.durable != nil || topic.Repeats != nil && topic.Repeats(c, m) {
+	if c.durable != nil {
 		return false
+	}
+	switch topic.RepeatFor(c, m) {
+	case dest.SkippedRepeat:
+		return false
+	case dest.FlaggedRepeat:
+		m = dest.Flagged(m)
+	case dest.NoRepeat:
 	}
 	if topic.Withholds(m, c.conn.ClientID) {
 		topic.Reasons[message.NotTarget]++

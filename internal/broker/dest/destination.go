@@ -52,8 +52,8 @@ type Destination struct {
 	WildcardUses uint32
 	// RemovedFor is the reason for the removal, once the destination is Gone.
 	RemovedFor message.Reason
-	// Repeats, if not nil, reports whether a consumer already has a peer's message as a retained one.
-	Repeats func(Consumer, *message.Message) bool
+	// Repeats, if not nil, says whether a consumer already has a peer's message as a retained one.
+	Repeats func(Consumer, *message.Message) Repeat
 
 	r                *Registry
 	pins             int    // see Pin
@@ -78,6 +78,33 @@ type Destination struct {
 	trimming    bool             // a timer will trim recovery
 	retaining   bool             // recovery has a retained message
 	deadLetter  *audit.Producers // topic messages that have expired and been dead-lettered
+}
+
+// Repeat is the result of Destination.Repeats.
+type Repeat uint8
+
+// The results.
+const (
+	NoRepeat      Repeat = iota
+	SkippedRepeat        // the consumer does not get the message again
+	// FlaggedRepeat means that the consumer gets the message again, with the redelivered flag, because
+	// it has received an older message of the topic since.
+	FlaggedRepeat
+)
+
+// RepeatFor calls Repeats. c may be nil.
+func (d *Destination) RepeatFor(c Consumer, m *message.Message) Repeat {
+	if d.Repeats == nil || c == nil {
+		return NoRepeat
+	}
+	return d.Repeats(c, m)
+}
+
+// Flagged returns a clone of a message with the redelivered flag.
+func Flagged(m *message.Message) *message.Message {
+	m = m.Clone()
+	m.RedeliveryCounter = max(m.RedeliveryCounter, 1)
+	return m
 }
 
 // Counts are a destination's totals since the broker's start.

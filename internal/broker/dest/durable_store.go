@@ -66,14 +66,17 @@ func (k *Deposit) offer(h *Binding) {
 		}
 	case h.Sub.Successor.WasHanded(k.Message):
 		h.Sub.Dest.Reasons[message.DuplicateMessage]++
-	case h.Topic.Repeats == nil || h.Sub.Consumer == nil ||
-		!h.Topic.Repeats(h.Sub.Consumer, k.Message):
-		k.Add(h)
+	default:
+		if repeat := h.Topic.RepeatFor(h.Sub.Consumer, k.Message); repeat != SkippedRepeat {
+			k.add(h, repeat == FlaggedRepeat)
+		}
 	}
 }
 
 // Add adds the message to one subscription.
-func (k *Deposit) Add(h *Binding) {
+func (k *Deposit) Add(h *Binding) { k.add(h, false) }
+
+func (k *Deposit) add(h *Binding, isRepeat bool) {
 	s, m := h.Sub, k.Message
 	d, r := s.Dest, s.Dest.r
 	stored := m.Persistent && r.rt.Persistent
@@ -105,7 +108,7 @@ func (k *Deposit) Add(h *Binding) {
 	}
 	s.added(e, k.log, k.Waiter)
 	mayBeCopied := s.takesEarlier && s.beganAfter(k.published)
-	if mayBeCopied || s.isDepositInGap(k) {
+	if isRepeat || mayBeCopied || s.isDepositInGap(k) {
 		d.MarkRedelivered(e)
 	}
 	if k.staged != nil {

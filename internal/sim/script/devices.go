@@ -110,8 +110,8 @@ func (s *Script) publish(l line) error {
 
 // heard prints and forgets the messages that devices have received.
 func (s *Script) heard(l line) error {
-	topics := l.has("topics")
-	names := slices.DeleteFunc(l.words(), func(w string) bool { return w == "topics" })
+	topics, dups := l.has("topics"), l.has("dups")
+	names := slices.DeleteFunc(l.words(), func(w string) bool { return w == "topics" || w == "dups" })
 	return s.withDevices(names, func(name string, d *sim.Device) {
 		var parts []string
 		var numbers []int // of the numbered payloads since the last other one
@@ -127,6 +127,9 @@ func (s *Script) heard(l line) error {
 			}
 			if p.Retain {
 				text += "*"
+			}
+			if dups && p.Dup {
+				text += "(DUP)"
 			}
 			n, err := strconv.Atoi(text[1:])
 			if err == nil && text[0] == 'p' {

@@ -73,5 +73,6 @@
 //  3. A spoke hears of a change that was published on its hub only once that is durable.
 //  4. A tombstone is kept while a peer may hold an older version.
 //  5. An evicted copy is never sent as a tombstone.
-//  6. A subscriber of a topic does not get the live copy of a version that it has been given.
+//  6. A subscriber of a topic does not get the live copy of a version that it has been given,
+//     unless an older live copy has come between. The repeat then has the redelivered flag.
 package retained

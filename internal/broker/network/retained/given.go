@@ -26,6 +26,8 @@ type opening struct {
 type gift struct {
 	first int64   // the version that answered the subscribe; no live copy up to it is delivered
 	later []int64 // the versions given after that, ascending
+	// again has the versions whose live copies the subscriber gets although it has been given them.
+	again []int64
 	// lastIsFinal means that the last version in later has no live copy on its way.
 	lastIsFinal bool
 	// keepsOlder means that the subscriber must still get live copies older than a version in later.
@@ -84,28 +86,37 @@ func (g *given) openingOf(number uint64) (i int, found bool) {
 }
 
 // repeats implements dest.Destination.Repeats.
-func (g *given) repeats(c dest.Consumer, m *message.Message) bool {
+func (g *given) repeats(c dest.Consumer, m *message.Message) dest.Repeat {
 	if m.Arrival == 0 { // m is not the live copy of a retained message
-		return false
+		return dest.NoRepeat
 	}
 	s := g.t.subscribers[c.Number()]
 	if s == nil {
-		return false
+		return dest.NoRepeat
 	}
 	if i, found := g.openingOf(c.Number()); found && s.fromStart && m.Arrival <= g.opened[i].time {
-		return true
+		return dest.SkippedRepeat
 	}
 	x := g.gifts[c.Number()]
 	i, had := slices.BinarySearch(x.later, m.Arrival)
 	if had || m.Arrival <= x.first {
-		return true
+		return dest.SkippedRepeat
 	}
-	overtaken := i < len(x.later)
-	if overtaken && x.keepsOlder { // deliver it, and let the newer versions' live copies follow it
-		g.gifts[c.Number()] = gift{first: x.first, later: x.later[:i], keepsOlder: true}
-		return false
+	if i < len(x.later) { // a newer version has overtaken m
+		if !x.keepsOlder {
+			return dest.SkippedRepeat
+		}
+		// Deliver m, and let the newer versions' live copies follow it, or it would remain the last.
+		x = gift{first: x.first, later: x.later[:i], again: slices.Concat(x.again, x.later[i:]),
+			keepsOlder: true}
+		g.gifts[c.Number()] = x
 	}
-	return overtaken
+	if i := slices.Index(x.again, m.Arrival); i >= 0 {
+		x.again = slices.Delete(x.again, i, i+1)
+		g.gifts[c.Number()] = x
+		return dest.FlaggedRepeat
+	}
+	return dest.NoRepeat
 }
 
 // sweepGiven forgets the subscribers that have left.

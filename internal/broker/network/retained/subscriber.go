@@ -51,7 +51,17 @@ type lastLive struct {
 	newest   int64 // the highest version time of a live copy
 	newestAt uint64
 	otherAt  uint64 // for the last ordinary message, which may be newer than any version
+	// sent is the latest sendOrder of a live copy, whatever its version. sentAt is for the last one.
+	sent   sendOrder
+	sentAt uint64
 }
+
+// sendOrder is a message's timestamp and its producer's sequence number, which no broker changes.
+type sendOrder [2]int64
+
+func sendOrderOf(m *message.Message) sendOrder { return sendOrder{m.Timestamp, m.ID.Sequence} }
+
+func (o sendOrder) isAfter(other sendOrder) bool { return slices.Compare(o[:], other[:]) > 0 }
 
 func (t *Table) consumerOpened(c *consumer.Consumer) {
 	var s *subscriber
@@ -182,6 +192,12 @@ func (t *Table) publishedLive(x dest.Enqueued) {
 		return
 	}
 	last := t.lastLive.Get(d)
+	if x.Message.Arrival != 0 {
+		if order := sendOrderOf(x.Message); order.isAfter(last.sent) {
+			last.sent = order
+		}
+		last.sentAt = t.numbers + 1
+	}
 	if time := x.Message.Arrival; time == 0 { // the message is not the live copy of a retained one
 		last.otherAt = t.nextNumber()
 	} else if time >= last.newest {
@@ -214,7 +230,7 @@ func (t *Table) Predates(c dest.Consumer, x dest.Target) {
 	isOwed := slices.ContainsFunc(s.owed, func(o owed) bool {
 		return o.entry == e && o.version == e.version
 	})
-	isGiven := d.Repeats != nil && d.Repeats(c, x.Message)
+	isGiven := d.RepeatFor(c, x.Message) != dest.NoRepeat
 	if isOwed || isGiven {
 		return
 	}
@@ -376,5 +392,17 @@ func (t *Table) give(s *subscriber, o owed, first bool) {
 	if !s.readsQueue() {
 		t.givenOf(d, e).noteGift(s, o, first)
 	}
-	s.GiveRetained(dest.Target{Dest: d, Message: o.message})
+	x := dest.Target{Dest: d, Message: o.message}
+	if !first && !x.IsPagedOut() && t.mayHaveHadLive(s, x) {
+		x.Message = dest.Flagged(x.Message)
+	}
+	s.GiveRetained(x)
+}
+
+// mayHaveHadLive reports whether a subscriber may have received a retained message as a live copy
+// with another version. A broker dates a message anew if a fast clock has dated the previous one.
+func (t *Table) mayHaveHadLive(s *subscriber, x dest.Target) bool {
+	last := t.lastLive.Peek(x.Dest)
+	return last != nil && last.sentAt > s.subscribedAt(x.Dest) &&
+		!sendOrderOf(x.Message).isAfter(last.sent)
 }
