@@ -28,6 +28,7 @@ func (r *Report) checkNetwork() {
 	r.checkDirections()
 	r.checkQueues()
 	r.checkCopies()
+	r.checkVirtualTopics()
 }
 
 func (r *Report) checkNames() {

@@ -226,12 +226,37 @@ var networkCases = []struct {
 			to("b", duplex+`staticBridge="true"`, list("staticallyIncluded", "q"))}},
 		{name: "b", attributes: noAdvisories, inside: composite("audit")}},
 		[]string{"copied-twice 2.xml:1: a and b both have the composite queue://q"}},
+	{"a virtual topic on all brokers", false, virtualTriangle(virtualOrders), nil},
+	{"a virtual topic that the publisher's broker lacks", false, virtualTriangle(""),
+		[]string{"rules-differ 1.xml:1: b and c both have the virtual topic orders.>, but a"}},
+	{"a virtual topic with a copy at each site", false,
+		virtualTriangle("", list("excluded", "Consumer.>")), nil},
+	{"a virtual topic and its queues on a static bridge", false, []testBroker{
+		{name: "a", inside: virtualOrders, connectors: []string{to("b", duplex+`staticBridge="true"`,
+			`<staticallyIncludedDestinations><queue physicalName="Consumer.>"/>`+
+				`<topic physicalName="orders.>"/></staticallyIncludedDestinations>`)}},
+		{name: "b", attributes: noAdvisories, inside: virtualOrders}},
+		[]string{"copied-twice 2.xml:1: a and b both have the virtual topic orders.>"}},
 	{"an unknown host", false, []testBroker{a(to("elsewhere", duplex)), b()},
 		[]string{"default-ttl 1.xml:2: ", "unknown-peer 1.xml:2: tcp://elsewhere:61616 is none"}},
 	{"no connectors", false, []testBroker{a(), b()},
 		[]string{"not-linked 1.xml:1: broker a", "not-linked 2.xml:1: broker b"}},
 	{"multicast", false, []testBroker{a(`<networkConnector uri="multicast://default?group=g"/>`),
 		{name: "b", inside: announced}}, []string{"one-way 1.xml:2: a can forward to b"}},
+}
+
+const virtualOrders = `<destinationInterceptors><virtualDestinationInterceptor>` +
+	`<virtualDestinations><virtualTopic name="orders.>"/></virtualDestinations>` +
+	`</virtualDestinationInterceptor></destinationInterceptors>`
+
+// virtualTriangle returns a mesh in which b and c have virtualOrders. Each link has the lists.
+func virtualTriangle(insideA string, lists ...string) []testBroker {
+	return []testBroker{
+		{name: "a", inside: insideA,
+			connectors: []string{to("b", duplex, lists...), to("c", duplex, lists...)}},
+		{name: "b", inside: virtualOrders, connectors: []string{to("c", duplex, lists...)}},
+		{name: "c", inside: virtualOrders},
+	}
 }
 
 func TestEachNetworkRuleNamesItsPlaceAndNoOtherFires(t *testing.T) {

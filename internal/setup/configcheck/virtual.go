@@ -105,3 +105,53 @@ func (r *Report) checkCopyRule(n *topology.Node, rule copyRule,
 		"give every broker the same destinationInterceptors, unless all producers use "+n.Name)
 	return true
 }
+
+// checkVirtualTopics finds the virtual topics for which two brokers may copy one message into the
+// same queue. It skips the built-in one, which a file has whether or not anybody uses it.
+func (r *Report) checkVirtualTopics() {
+	reported := map[string]bool{}
+	for _, n := range r.network.Nodes {
+		for _, rule := range n.Virtual.Topics {
+			for _, b := range n.Out {
+				if rule != policy.BuiltInVirtualTopic() && !reported[rule.Name] {
+					reported[rule.Name] = r.checkVirtualTopic(rule, b)
+				}
+			}
+		}
+	}
+}
+
+// checkVirtualTopic examines a bridge from a broker with the rule, and reports whether it has a
+// finding.
+func (r *Report) checkVirtualTopic(rule policy.VirtualTopic, b *topology.Bridge) bool {
+	isSame := func(other policy.VirtualTopic) bool {
+		return other.Name == rule.Name && other.Prefix == rule.Prefix && other.Postfix == rule.Postfix
+	}
+	copiesForPeers := func(other policy.VirtualTopic) bool { return isSame(other) && !other.Local }
+	topic := copyRule{source: message.Destination{Kind: message.Topic, Name: rule.Name}}
+	queues := copyRule{source: message.Destination{Kind: message.Queue,
+		Name: rule.Prefix + rule.Name + rule.Postfix}}
+	// If the queues do not cross, each site has a copy of its own, as intended.
+	if !slices.ContainsFunc(b.To.Virtual.Topics, copiesForPeers) || !queues.crosses(b) {
+		return false
+	}
+	both := fmt.Sprintf("brokers %s and %s both have the virtual topic %s", b.From.Name, b.To.Name,
+		rule.Name)
+	const consequence = "both can copy a message into the same queue, whose consumers get it twice"
+	if !b.To.AdvisorySupport && topic.crosses(b) {
+		r.caution(CopiedTwice, b.To.Pos, both+", and "+b.To.Name+` has advisorySupport="false"`,
+			consequence, "let the bridge carry only the topic or only its queues")
+		return true
+	}
+	for _, in := range b.From.In {
+		source := in.From
+		reachesPeer := func(out *topology.Bridge) bool { return out.To == b.To && topic.crosses(out) }
+		reachesBoth := topic.crosses(in) && slices.ContainsFunc(source.Out, reachesPeer)
+		if reachesBoth && !rule.Local && !slices.ContainsFunc(source.Virtual.Topics, isSame) {
+			r.caution(RulesDiffer, source.Pos, both+", but "+source.Name+", which forwards it to both,"+
+				" does not", consequence, "give every broker the same destinationInterceptors")
+			return true
+		}
+	}
+	return false
+}
