@@ -139,7 +139,7 @@ func (d *Demand) Describe(routed bool) network.RemoteDemand {
 			remote.Groups.Join(d.Members[i].groups)
 		}
 	}
-	remote.Others = max(0, len(d.positions)-1)
+	remote.Others = max(0, d.consumers()-1)
 	if !d.mergesBridges() { // in a ring, such a conduit would count itself
 		remote.Others += d.others
 	}

@@ -62,7 +62,9 @@ type memberSet struct {
 	Members []Member    // unordered, except that a static member comes first
 	Paths   []PathCount // each distinct path once
 
-	positions map[message.ConsumerID]int // index in Members; a static member has no entry
+	// positions has the index in Members of each member that is not static. It is nil until there are
+	// more than fewMembers, because a map is larger than a short list, and no faster.
+	positions map[message.ConsumerID]int
 	behind    map[message.ConsumerID]int // how many members represent each more distant consumer
 
 	others     int // the sum of Member.others
@@ -79,11 +81,8 @@ const fewMembers = 8
 
 // add adds a member, which must not be present.
 func (s *memberSet) add(m Member) {
-	if s.positions == nil {
-		s.positions, s.behind = map[message.ConsumerID]int{}, map[message.ConsumerID]int{}
-	}
-	if !m.Static {
-		s.positions[m.ID] = len(s.Members)
+	if s.behind == nil {
+		s.behind = map[message.ConsumerID]int{}
 	}
 	// Most destinations have few consumers, and a member is large, so a short list has no spare room.
 	if n := len(s.Members); n == cap(s.Members) && n < fewMembers {
@@ -91,14 +90,51 @@ func (s *memberSet) add(m Member) {
 	}
 	s.Members = append(s.Members, m)
 	s.count(&m, 1)
+	if s.positions == nil && len(s.Members) > fewMembers {
+		s.positions = map[message.ConsumerID]int{}
+		for i := range s.Members {
+			s.notePosition(i)
+		}
+	} else {
+		s.notePosition(len(s.Members) - 1)
+	}
+}
+
+func (s *memberSet) notePosition(i int) {
+	if m := &s.Members[i]; s.positions != nil && !m.Static {
+		s.positions[m.ID] = i
+	}
+}
+
+// positionOf returns the index in Members of the member with this id, unless that is static.
+func (s *memberSet) positionOf(id message.ConsumerID) (i int, found bool) {
+	if s.positions != nil {
+		i, found = s.positions[id]
+		return i, found
+	}
+	for i := range s.Members {
+		if m := &s.Members[i]; m.ID == id && !m.Static {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// consumers returns the number of members that are not static.
+func (s *memberSet) consumers() int {
+	if len(s.Members) > 0 && s.Members[0].Static {
+		return len(s.Members) - 1
+	}
+	return len(s.Members)
 }
 
 // remove removes a member, which must be present.
 func (s *memberSet) remove(id message.ConsumerID) {
-	i, last := s.positions[id], len(s.Members)-1
+	i, _ := s.positionOf(id)
+	last := len(s.Members) - 1
 	s.count(&s.Members[i], -1)
 	s.Members[i] = s.Members[last]
-	s.positions[s.Members[i].ID] = i
+	s.notePosition(i)
 	s.Members = slices.Delete(s.Members, last, last+1)
 	delete(s.positions, id)
 }
@@ -151,7 +187,7 @@ func (s *memberSet) HasPath(path []message.BrokerID) bool { return s.pathIndex(p
 
 // Member returns the member with this id, or nil. The pointer is valid until the next change.
 func (s *memberSet) Member(id message.ConsumerID) *Member {
-	if i, ok := s.positions[id]; ok {
+	if i, ok := s.positionOf(id); ok {
 		return &s.Members[i]
 	}
 	return nil
