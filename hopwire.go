@@ -43,6 +43,10 @@ type Options struct {
 	// OneHop makes a network connector without a TTL reach its neighbour only, as in ActiveMQ.
 	// By default such a connector reaches any distance between Hopwire brokers.
 	OneHop bool
+	// Clients says which brokers of a network a client may use. "any-broker" is the attribute
+	// roamingClients="true". With "own-broker", a client id on another broker is another client's.
+	// The default is the variable HOPWIRE_CLIENTS, and an attribute in the file wins over both.
+	Clients string
 
 	// NoControl opens no control socket, so hopwire status, explain and stop do not find the broker.
 	NoControl            bool

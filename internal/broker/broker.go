@@ -82,9 +82,9 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	o = o.withDefaults(env)
 	b := &Broker{
 		rt: &core.Runtime{Env: env, ID: o.ID, Name: o.Name, URL: o.URL, Persistent: o.Persistent,
-			Roaming: o.RoamingClients, Shrink: o.Shrink, Observe: o.Observe, Started: env.Mono(),
-			StartedMs: env.Wall(),
-			Counts:    core.Counts{Reasons: map[message.Reason]int64{}}},
+			Roaming: o.RoamingClients, SeparateSites: o.SeparateSites, Shrink: o.Shrink,
+			Observe: o.Observe, Started: env.Mono(), StartedMs: env.Wall(),
+			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
 		order:       loginOrder{latest: map[loginKey]*Connection{}},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,

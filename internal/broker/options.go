@@ -86,6 +86,7 @@ type Options struct {
 	MissingRereads int
 	FollowDurable  time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients bool          // see core.Runtime.Roaming
+	SeparateSites  bool          // see core.Runtime.SeparateSites
 	LastRun        bool          // see sessions.Config.LastRun
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.

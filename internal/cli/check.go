@@ -30,8 +30,9 @@ type checkCommand struct {
 	Strict     bool `help:"${strictHelp}"`
 
 	configFlags
-	OneHop   bool `help:"@startOneHop"`
-	jmxFlags `embed:""`
+	OneHop      bool `help:"@startOneHop"`
+	clientsFlag `embed:""`
+	jmxFlags    `embed:""`
 
 	IgnoreSecurity       bool `help:"Judge the files as start --ignore-security would."`
 	IgnoreUnknownPlugins bool `help:"Judge the files as start --ignore-unknown-plugins would."`
@@ -107,7 +108,7 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 			len(c.Files), configcheck.MaxFiles))
 	}
 	o := configcheck.Options{
-		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop,
+		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, Clients: config.Clients(c.Clients),
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}
 	var files []*configcheck.File
 	seen := map[string]bool{}

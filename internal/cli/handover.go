@@ -27,6 +27,8 @@ type handOverCommand struct {
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 	OneHop bool              `help:"As for hopwire start."`
 
+	clientsFlag `embed:""`
+
 	IgnoreSecurity       bool `help:"As for hopwire start."`
 	IgnoreUnknownPlugins bool `help:"As for hopwire start."`
 }
@@ -37,7 +39,8 @@ func (c *handOverCommand) Run(ctx context.Context, s *command.Streams) error {
 		return command.UsageError("--timeout and --wait must be greater than 0")
 	}
 	start := startCommand{Files: []string{c.File}, Compat: c.Compat, Define: c.Define,
-		OneHop: c.OneHop, IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}
+		OneHop: c.OneHop, Clients: c.Clients,
+		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}
 	err := adoptService(start.Files, &start.Define, s.Err)
 	if err != nil {
 		return err

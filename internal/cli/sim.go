@@ -41,7 +41,8 @@ type simCommand struct {
 	AllowStranded bool              `help:"@simStranded"`
 
 	configFlags
-	OneHop bool `help:"@startOneHop"`
+	OneHop      bool `help:"@startOneHop"`
+	clientsFlag `embed:""`
 
 	read map[string]*config.Config // by path; filled before seeds run in parallel
 }
@@ -105,8 +106,8 @@ func (c *simCommand) load(path string) (*config.Config, error) {
 	if file := c.read[path]; file != nil {
 		return file, nil
 	}
-	file, err := config.Load(path,
-		config.Options{Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop})
+	file, err := config.Load(path, config.Options{Compat: c.Compat, Defines: c.Define,
+		OneHop: c.OneHop, Clients: config.Clients(c.Clients)})
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,12 @@ import (
 	"hopwire/internal/netio/address"
 )
 
+// clientsFlag is the answer to the question which brokers a client may use. Package config reads
+// its variable, because a command may first adopt the service's environment.
+type clientsFlag struct {
+	Clients string `placeholder:"ANSWER" help:"@startClients"`
+}
+
 // startCommand is hopwire start.
 type startCommand struct {
 	Files []string `arg:"" optional:"" name:"file" help:"@startFile"`
@@ -33,6 +39,8 @@ type startCommand struct {
 	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 	OneHop bool              `help:"@startOneHop"`
+
+	clientsFlag `embed:""`
 
 	Check                bool `help:"Check the files and exit without starting a broker."`
 	NoWait               bool `help:"Exit if the store is locked, instead of waiting as a slave."`
@@ -144,7 +152,7 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 // options converts the flags, except those for HTTP and JMX.
 func (c *startCommand) options(log *slog.Logger) hopwire.Options {
 	return hopwire.Options{
-		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,
+		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, Clients: c.Clients, NoWait: c.NoWait,
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
 		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
 		NoHistory: c.NoHistory, OpenTelemetry: true,

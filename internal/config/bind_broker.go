@@ -14,8 +14,10 @@ import (
 
 // broker binds <broker>.
 func (b *builder) broker(n *bean) *Broker {
-	b.roaming = n.bool("roamingClients")
+	clients := b.clients(n.pos)
+	b.roaming = n.bool("roamingClients") || roamsByAnswer(n, clients)
 	out := &Broker{
+		Clients:                    clients,
 		RoamingClients:             b.roaming,
 		LeaveOnDiskStall:           n.bool("leaveOnDiskStall"),
 		StopGracePeriod:            b.stopGracePeriod(n),
@@ -26,7 +28,7 @@ func (b *builder) broker(n *bean) *Broker {
 		AdvisorySupport:            n.bool("advisorySupport"),
 		OfflineDurableTimeout:      n.millis("offlineDurableSubscriberTimeout"),
 		OfflineDurableCheck:        n.millis("offlineDurableSubscriberTaskSchedule"),
-		FollowDurable:              followDurable(n),
+		FollowDurable:              b.followDurable(n),
 		RejectDurableConsumers:     n.bool("rejectDurableConsumers"),
 		PopulateUserID:             n.bool("populateJMSXUserID"),
 		MaxDuplicateIDs:            n.int("maxDuplicateIds"),
@@ -84,6 +86,7 @@ func (b *builder) broker(n *bean) *Broker {
 	b.wildcardPermissions(n, out)
 	b.userLimits(n, out)
 	out.Scheduler = b.scheduler(n)
+	b.reviewAnswer(n, out)
 	return out
 }
 
@@ -252,9 +255,9 @@ func (b *builder) destination(n *bean) NetworkDestination {
 	return out
 }
 
-func followDurable(n *bean) time.Duration {
+func (b *builder) followDurable(n *bean) time.Duration {
 	timeout := n.millis("followDurableTimeout")
-	if n.bool("followDurable") || n.bool("roamingClients") {
+	if n.bool("followDurable") || b.roaming {
 		return max(timeout, time.Millisecond)
 	}
 	return 0

@@ -31,6 +31,8 @@ type Options struct {
 	Defines map[string]string
 	// OneHop makes a network connector without a TTL reach its neighbour only, as in ActiveMQ.
 	OneHop bool
+	// Clients says which brokers a client may use; default the variable HOPWIRE_CLIENTS.
+	Clients Clients
 	// HasLogin says that the caller adds a login, which every client then needs.
 	HasLogin bool
 	// WebRealm names a realm of login.config for Config.WebRealm; "" for none.
@@ -159,6 +161,7 @@ type Broker struct {
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients         bool          // clients may use any broker of the network
+	Clients                Clients       // no file sets it; an attribute may have overruled it
 	LeaveOnDiskStall       bool          // it closes its clients and links while its disk is stuck
 	StopGracePeriod        time.Duration // 0 for the core's default
 	LastRun                bool          // no file sets it: the broker hands its messages over

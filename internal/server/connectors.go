@@ -238,7 +238,8 @@ func (ct *connectorTable) networksNamed(name string) []*networkConnector {
 func (ct *connectorTable) AddConnector(ctx context.Context,
 	element string) (notices []string, err error) {
 	// Without a name, the broker would have Amazon MQ's form, and get a notice about its listeners.
-	const head = `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="added">`
+	head := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="added"`+
+		` roamingClients="%t">`, ct.b.config.RoamingClients)
 	s, err := Parse("connector", head+"<networkConnectors>"+element+"</networkConnectors></broker>",
 		Options{Compat: ct.b.compat, OneHop: ct.b.options.OneHop})
 	if err != nil {

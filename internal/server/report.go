@@ -118,7 +118,8 @@ func (o *Options) describe() (text []byte) {
 	}
 	texts := map[string]string{"User": o.User, "HTTP.Address": h.Address, "HTTP.Users": h.Users,
 		"HTTP.Realm": h.Realm, "HTTP.KeyStore": h.KeyStore, "JMX.Address": o.JMX.Address,
-		"JMX.PublicAddress": o.JMX.PublicAddress, "JMX.PasswordFile": o.JMX.PasswordFile}
+		"JMX.PublicAddress": o.JMX.PublicAddress, "JMX.PasswordFile": o.JMX.PasswordFile,
+		"Clients": o.Clients}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		text = fmt.Appendf(text, "%s = %q\n", name, texts[name])
 	}

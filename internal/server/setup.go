@@ -35,6 +35,7 @@ type Options struct {
 	Compat               int
 	Defines              map[string]string
 	OneHop               bool
+	Clients              string
 	NoControl            bool
 	NoWait               bool
 	IgnoreSecurity       bool
@@ -103,7 +104,7 @@ func Parse(path, text string, o Options) (*Setup, error) {
 
 func (o Options) config() config.Options {
 	return config.Options{Compat: o.Compat, Defines: o.Defines, OneHop: o.OneHop,
-		HasLogin: o.User != "", WebRealm: o.HTTP.Realm}
+		Clients: config.Clients(o.Clients), HasLogin: o.User != "", WebRealm: o.HTTP.Realm}
 }
 
 func newSetup(c *config.Config, o Options) (*Setup, error) {

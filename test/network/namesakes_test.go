@@ -16,9 +16,13 @@ type tills struct {
 	commands int // the claims, echoes and session messages that have crossed a link
 }
 
-// newTills starts the subscribers before the bridges, so no broker knows that they are twins. A
-// subscription therefore copies its backlog to each newer one when its consumer closes.
-func newTills(t *testing.T, spokes int, hubs ...string) *tills {
+// newTills gives all brokers an answer for --clients, which may be empty. Without an answer, a
+// subscription copies its backlog to each newer one when its consumer closes.
+func newTills(t *testing.T, answer string, spokes int, hubs ...string) *tills {
+	options := ""
+	if answer != "" {
+		options = " clients=" + answer
+	}
 	c := &tills{played: script.New(script.Options{})}
 	c.played.World().Tap(func(_, _ string, cmd any) {
 		if x, ok := cmd.(*message.ControlCommand); ok && strings.Contains(x.Command, "failover ") {
@@ -26,10 +30,11 @@ func newTills(t *testing.T, spokes int, hubs ...string) *tills {
 		}
 	})
 	for _, hub := range hubs {
-		c.add("broker %s", hub)
+		c.add("broker %s%s", hub, options)
 	}
 	for i := range spokes {
-		c.add("broker s%d; sub s%[1]d topic://T as C%[1]d id=till durable=s; run 10ms", i)
+		c.add("broker s%d%s", i, options)
+		c.add("sub s%d topic://T as C%[1]d id=till durable=s failover; run 10ms", i)
 	}
 	for i := range spokes {
 		for _, hub := range hubs {
@@ -51,7 +56,7 @@ func (c *tills) play(t *testing.T, lines string) {
 func TestAnEventOfOneTwinCostsAHubAFewCommandsForEachSpoke(t *testing.T) {
 	t.Parallel()
 	for _, spokes := range []int{2 * network.HubLinks, 4 * network.HubLinks} {
-		c := newTills(t, spokes, "hub")
+		c := newTills(t, "", spokes, "hub")
 		var others strings.Builder
 		for i := range spokes - 1 {
 			fmt.Fprintf(&others, " C%d", i+1)
@@ -75,11 +80,24 @@ func TestAnEventOfOneTwinCostsAHubAFewCommandsForEachSpoke(t *testing.T) {
 	}
 }
 
+func TestAHubOfSeparateSitesRestartsWithAFewCommandsForEachSpoke(t *testing.T) {
+	t.Parallel()
+	const spokes, maxForEachSpoke = 4 * network.HubLinks, 15
+	for answer, isCheap := range map[string]bool{"own-broker": true, "": false} {
+		c := newTills(t, answer, spokes, "hub")
+		c.play(t, "restart hub")
+		if most := maxForEachSpoke * spokes; isCheap != (c.commands <= most) {
+			t.Errorf("answer %q: %d commands; is that at most %d? Want %t", answer, c.commands, most,
+				isCheap)
+		}
+	}
+}
+
 // A spoke with two hubs must be asked before any copy ends, so the copies share their floods.
 func TestATwinThatClosesCostsTwoHubsAFewCommandsForEachSpoke(t *testing.T) {
 	t.Parallel()
 	const spokes, maxForEachSpoke = 2 * network.HubLinks, 50
-	c := newTills(t, spokes, "east", "west")
+	c := newTills(t, "", spokes, "east", "west")
 	c.play(t, "close C0")
 	if most := maxForEachSpoke * spokes; c.commands == 0 || c.commands > most {
 		t.Errorf("%d commands, want 1 to %d", c.commands, most)

@@ -24,6 +24,9 @@ type Runtime struct {
 	// Roaming is roamingClients: a client may use any broker of the network, and its id, its
 	// subscriptions and its message groups are the same on all of them.
 	Roaming bool
+	// SeparateSites is --clients=own-broker: a client id on another broker is another client's,
+	// unless a failover client proves the opposite. It is never set together with Roaming.
+	SeparateSites bool
 	// Shrink halves the large byte limits of flow control this many times, so that tests can reach
 	// them with little data.
 	Shrink  uint

@@ -32,14 +32,18 @@ func (x *explainer) oneHopHint(d *dest.Destination) []advice.Advice {
 	}}
 }
 
+// bothAnswers is the fix for a client id that is on two brokers. Either answer harms the clients
+// for which the other is right, so it proposes neither.
+const bothAnswers = "start all brokers with --clients=any-broker if that is the same client, or" +
+	" with --clients=own-broker if each site has its own"
+
 // movedSubscriberHints names the durable subscribers of a topic that have changed their broker, and
 // whose subscription here has not followed them.
 func (x *explainer) movedSubscriberHints(d *dest.Destination) (hints []advice.Advice) {
-	fix := `set roamingClients="true" on both brokers, or delete one of the subscriptions with` +
-		" hopwire remove-durable CLIENT NAME"
+	fix := bothAnswers
 	if x.Runtime.Roaming {
-		fix = "check that the other broker has roamingClients too, and that the bridge's user may read" +
-			" the topic"
+		fix = "check that the other broker has --clients=any-broker or roamingClients too, and that" +
+			" the bridge's user may read the topic"
 	}
 	for _, h := range d.Bindings {
 		if s := h.Sub; s.SeenOn != "" && !s.InUse() && len(hints) < maxNamedPeers {

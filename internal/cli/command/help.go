@@ -142,6 +142,10 @@ var flagHelp = map[string]string{
 		" 5.18 and later. 0 means 5, with a warning about settings that only newer versions have.",
 	"startOneHop": "Network connectors without a TTL or routing=\"true\" reach the neighbouring" +
 		" broker only, as in ActiveMQ. By default they reach any distance between Hopwire brokers.",
+	"startClients": "Which brokers of a network a client may use. any-broker: a client id is one" +
+		" client on all brokers, as with roamingClients=\"true\". own-broker: the brokers are" +
+		" separate sites, as in ActiveMQ. Default: the variable HOPWIRE_CLIENTS. An attribute in the" +
+		" file wins.",
 	"startDefine": "Set the value of the placeholder NAME, like a Java system property. As in" +
 		" ActiveMQ, the file needs a placeholder bean such as PropertyPlaceholderConfigurer, which" +
 		" decides whether its property files take precedence.",

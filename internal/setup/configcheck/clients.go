@@ -20,6 +20,27 @@ func (r *Report) checkClients() {
 		}
 		r.checkLeftOut(n)
 	}
+	r.askAboutClients()
+}
+
+// askAboutClients asks once, if linked brokers have no answer for --clients. It proposes none,
+// because the files do not show whether two applications share a client id.
+func (r *Report) askAboutClients() {
+	for _, n := range r.network.Nodes {
+		isLinked := len(n.Networks)+len(n.In) > 0
+		isReported := slices.ContainsFunc(r.Findings, func(f Finding) bool {
+			return f.Rule == ClientsStay && f.Pos == n.Pos
+		})
+		if isLinked && n.Clients == "" && r.lacksRoaming(n) && !isReported {
+			r.caution(ClientsUnknown, n.Pos,
+				"is a client id one client on all of the linked brokers, or does each site have its own?",
+				"without an answer, a durable subscriber that changes its broker gets old messages again,"+
+					" and leaves a subscription behind",
+				"start each broker with --clients=any-broker or --clients=own-broker; any-broker loses"+
+					" messages if two applications share a client id")
+			return
+		}
+	}
 }
 
 // checkLeftOut finds a broker without roamingClients that is linked to several brokers with it,

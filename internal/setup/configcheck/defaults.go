@@ -85,7 +85,7 @@ var defaults = []struct {
 		`group ids for unrelated messages, set networkGroupLease="0" on all brokers.`},
 		func(_ *config.Config, b *config.Broker) bool {
 			hasLease := anyPolicy(b, func(e *policy.Entry) bool { return e.NetworkGroupLease != 0 })
-			return len(b.Networks) > 0 && !b.RoamingClients && !hasLease
+			return len(b.Networks) > 0 && !b.RoamingClients && !b.HasSeparateSites() && !hasLease
 		}},
 	{[]string{
 		"A durable subscriber whose user may no longer read a topic does not get that topic's backlog.",

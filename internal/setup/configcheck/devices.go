@@ -25,7 +25,8 @@ func (r *Report) checkDevices(tooShort map[*config.Network][]*topology.Bridge) {
 	}
 	for _, n := range r.network.Nodes {
 		for _, c := range n.Networks {
-			oneHop := !c.Routed && c.ConsumerTTL == 1 && c.FollowsDevices()
+			staysByAnswer := n.HasSeparateSites() && c.FollowDevices == "auto"
+			oneHop := !c.Routed && c.ConsumerTTL == 1 && c.FollowsDevices() && !staysByAnswer
 			if oneHop && (tooShort[c] != nil || leadsOn[c]) {
 				r.reportDevicesStay(c)
 			}
@@ -58,7 +59,8 @@ func (r *Report) noteSharedIDs() {
 		return c.FollowDevices == "auto" && c.MayFollowDevices()
 	}
 	mayNotExpectIt := func(n *topology.Node) bool {
-		return !n.RoamingClients && slices.ContainsFunc(n.Networks, followsUnasked)
+		hasAnswer := n.RoamingClients || n.HasSeparateSites()
+		return !hasAnswer && slices.ContainsFunc(n.Networks, followsUnasked)
 	}
 	nodes := r.network.Nodes
 	if slices.ContainsFunc(nodes, servesMQTT) && slices.ContainsFunc(nodes, mayNotExpectIt) {

@@ -89,6 +89,7 @@ const (
 	LowTTL          Rule = "low-ttl"
 	OneHopDevices   Rule = "one-hop-devices"
 	ClientsStay     Rule = "clients-stay"
+	ClientsUnknown  Rule = "clients-unknown"
 	RepeatsMissed   Rule = "repeats-missed"
 	UsersDiffer     Rule = "users-differ"
 	NoReplay        Rule = "no-replay"

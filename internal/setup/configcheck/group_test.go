@@ -27,7 +27,7 @@ func checkTexts(t *testing.T, texts ...string) (r *Report, found string) {
 	var files []*File
 	for i, text := range texts {
 		text = strings.NewReplacer("/N", fmt.Sprint("/", i+1), "0N", fmt.Sprint("0", i+1)).Replace(text)
-		files = append(files, Read(fmt.Sprint(i+1, ".xml"), Options{
+		files = append(files, Read(fmt.Sprint(i+1, ".xml"), Options{Clients: config.OwnBroker,
 			ReadFile: func(string) ([]byte, error) { return []byte(text), nil }}))
 	}
 	r, err := Check(files, nil)

@@ -44,13 +44,18 @@ func list(kind, queue string) string {
 // on port 61616 of a loopback address of its own.
 func checkNetwork(t *testing.T, oneHop bool, brokers ...testBroker) *Report {
 	t.Helper()
+	return checkNetworkWith(t, Options{OneHop: oneHop}, brokers...)
+}
+
+func checkNetworkWith(t *testing.T, o Options, brokers ...testBroker) *Report {
+	t.Helper()
 	texts := map[string]string{}
-	o := Options{OneHop: oneHop, ReadFile: func(path string) ([]byte, error) {
+	o.ReadFile = func(path string) ([]byte, error) {
 		if text, ok := texts[path]; ok {
 			return []byte(text), nil
 		}
 		return nil, fs.ErrNotExist
-	}}
+	}
 	var files []*File
 	for i, b := range brokers {
 		if !b.noReplay {
@@ -263,7 +268,9 @@ func TestEachNetworkRuleNamesItsPlaceAndNoOtherFires(t *testing.T) {
 	for _, test := range networkCases {
 		t.Run(test.name, func(t *testing.T) {
 			r := checkNetwork(t, test.oneHop, test.brokers...)
-			found := slices.DeleteFunc(r.Findings, func(f Finding) bool { return f.Rule == "" })
+			// The question about clients, which most of these networks get, has its own test.
+			found := slices.DeleteFunc(r.Findings,
+				func(f Finding) bool { return f.Rule == "" || f.Rule == ClientsUnknown })
 			if r.Verdict() != Served || len(found) != len(test.want) {
 				t.Fatalf("verdict %s with %+v, want %q", r.Verdict(), found, test.want)
 			}

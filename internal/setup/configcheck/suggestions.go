@@ -37,7 +37,7 @@ var suggestions = []struct {
 			" instead of getting a copy with repeats",
 		Price: "a client id can be connected only once in the network, logins and subscriptions wait" +
 			" for the other brokers, and connectors without a TTL reach any distance"},
-		true, (*Report).lacksRoaming},
+		true, func(r *Report, n *topology.Node) bool { return r.lacksRoaming(n) && n.Clients == "" }},
 	{Suggestion{Setting: "routing", // Its edit depends on the network.
 		Effect: "messages reach their consumers over any path, even if a broken link makes that path" +
 			" longer than today's limit",

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/config"
 	"hopwire/test/kit/certs"
 )
 
@@ -40,7 +41,7 @@ func TestCheckSaysWhetherABridgeOverTLSWillConnect(t *testing.T) {
 		peer := b()
 		from.inside, peer.inside = c.a, c.b+`<transportConnectors><transportConnector uri="`+c.listen+
 			`"/></transportConnectors>`
-		r := checkNetwork(t, false, from, peer)
+		r := checkNetworkWith(t, Options{Clients: config.OwnBroker}, from, peer)
 		got := string(r.Verdict()) + ":"
 		for _, f := range r.Findings {
 			got += fmt.Sprintf(" %s: %s|", f.Rule, f.Text)

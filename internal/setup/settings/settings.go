@@ -96,6 +96,7 @@ func Broker(c *config.Broker, capacity DiskCapacity, id message.BrokerID,
 
 		LastRun:                c.LastRun,
 		RoamingClients:         c.RoamingClients,
+		SeparateSites:          c.HasSeparateSites(),
 		FollowDurable:          c.FollowDurable,
 		RejectDurableConsumers: c.RejectDurableConsumers,
 		OfflineDurableTimeout:  c.OfflineDurableTimeout,

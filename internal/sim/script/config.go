@@ -21,7 +21,8 @@ func (s *Script) fileOf(l line) (*config.Config, error) {
 		}
 		return s.opt.Load(path)
 	}
-	o := config.Options{Compat: l.number("compat", config.DefaultCompat)}
+	o := config.Options{Compat: l.number("compat", config.DefaultCompat),
+		Clients: config.Clients(l.option("clients", ""))}
 	c, err := config.Parse("/"+l.word(0)+".xml", []byte(xmlOf(l)), o)
 	if err != nil {
 		return nil, err

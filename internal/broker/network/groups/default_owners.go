@@ -1,10 +1,10 @@
 package groups
 
 // reviewDefaultOwners decides whether the queues without a networkGroupLease have owners. They have
-// none on a broker without peers, which thus pays nothing. When that changes, their local consumers
-// keep their groups.
+// none between separate sites, and none on a broker without peers, which thus pays nothing. When
+// that changes, their local consumers keep their groups.
 func (t *Table) reviewDefaultOwners() {
-	on := t.Channels.Directory().AnyCounts()
+	on := !t.Runtime.SeparateSites && t.Channels.Directory().AnyCounts()
 	if t.Runtime.Roaming || on == t.Dests.GroupsHaveOwners {
 		return
 	}

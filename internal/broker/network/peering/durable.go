@@ -116,7 +116,7 @@ func (p *Peering) SubscriberSeen(c *message.ConsumerInfo, peer string) {
 	s := p.dests.FindDurable(c.ClientID, c.SubscriptionName)
 	// The peer advertises a subscription that it hands over as if the subscriber were connected there.
 	isClient := !c.NetworkSubscription && !strings.HasSuffix(string(c.ID.Connection), handoverSuffix)
-	if s != nil && isClient && !s.IsShared() && !s.Key.IsProxy() {
+	if s != nil && isClient && !s.IsShared() && !s.Key.IsProxy() && !p.rt.SeparateSites {
 		s.SeenOn = peer
 	}
 }

@@ -97,6 +97,11 @@ type Claim struct {
 	Refuses ConnectTime `json:"refuses,omitempty"`
 	// Namesake is set in the scope Failover.
 	Namesake *Namesake `json:"namesake,omitempty"`
+	// IsOfSeparateSite, in the scope Failover, means that the subscription has no namesakes.
+	IsOfSeparateSite bool `json:"ownBroker,omitempty"`
+	// HasNeverMoved is only set with IsOfSeparateSite, if the subscription has begun on the claiming
+	// broker and is still there. Two such subscriptions cannot be one client's.
+	HasNeverMoved bool `json:"unmoved,omitempty"`
 }
 
 // Connection describes the connection that has or wants a client id.
@@ -205,8 +210,11 @@ func (w *Network) audience(c *Claim, from *neighbour) (to []*neighbour) {
 			to = append(to, n)
 		}
 	}
-	for _, n := range w.byID[hashOf(c.ClientID)] {
-		if n.isChild() && c.concerns(n) {
+	id := hashOf(c.ClientID)
+	for _, n := range w.byID[id] {
+		// A hub whose n spokes share a client id would otherwise pass on n² claims when it starts.
+		areUnrelated := c.HasNeverMoved && n.unmoved[id]
+		if n.isChild() && !areUnrelated && c.concerns(n) {
 			to = append(to, n)
 		}
 	}
@@ -308,7 +316,7 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 		}
 	}
 	if c.State != Ended {
-		w.list(from, c.ClientID)
+		w.list(from, c)
 	}
 	left := x.Hops - len(x.Path)
 	before, seen := w.seen.get(x.ID)

@@ -31,8 +31,6 @@ type Namesake struct {
 	HasAbsentPeer bool `json:"hasAbsentPeer,omitempty"`
 	// IsAbsent, in an answer, stands for a subscription on a broker that is away.
 	IsAbsent bool `json:"absent,omitempty"`
-	// IsTwin, in an answer, means that the consumer has answered a probe after the claim had come.
-	IsTwin bool `json:"twin,omitempty"`
 }
 
 // FormerLogin says that a subscription has had a login up to and including a connect time.

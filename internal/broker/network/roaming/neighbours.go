@@ -58,6 +58,7 @@ type neighbour struct {
 	excluded      policy.List // see updateExclusions
 	theirs, ours  role
 	ids           map[uint64]bool // the hashes of the neighbour's client ids, if it is listed
+	unmoved       map[uint64]bool // those of ids for which each claim has had HasNeverMoved
 	parts         channels.Parts  // the fragments of a command that is arriving
 	unsent        unsentClaims
 	lastBroadcast *spokeBroadcast // nil unless the neighbour is a spoke that has had a broadcast
@@ -139,6 +140,10 @@ func (w *Network) opened(l *channels.Link) {
 		awaitsRole: w.scope != Devices}
 	if !w.scope.trusts(l) { // the other end may not be the peer that it claims to be
 		return
+	}
+	if w.scope == Devices && w.rt.SeparateSites && l.Terms.FollowsAuto {
+		n.send(&command{Role: none}) // the peer may have another answer, and would wait for echoes
+		n.reach = 0
 	}
 	if n.reach == 0 {
 		w.noteOutside(l.Peer)
@@ -267,17 +272,25 @@ func (w *Network) onRole(n *neighbour, r role) {
 	}
 }
 
-// list records that a client id is held by a listed neighbour, or behind it.
-func (w *Network) list(n *neighbour, clientID string) {
-	switch id := hashOf(clientID); {
-	case n.theirs != listed || n.ids[id]:
+// list records that a claim's client id is held by a listed neighbour, or behind it.
+func (w *Network) list(n *neighbour, c *Claim) {
+	switch id := hashOf(c.ClientID); {
+	case n.theirs != listed:
+	case n.ids[id]:
+		if !c.HasNeverMoved {
+			delete(n.unmoved, id)
+		}
 	case len(n.ids) == maxListed:
 		w.onRole(n, relay)
 	default:
 		if n.ids == nil {
 			n.ids = map[uint64]bool{}
+			n.unmoved = map[uint64]bool{}
 		}
 		n.ids[id] = true
+		if c.HasNeverMoved {
+			n.unmoved[id] = true
+		}
 		w.byID[id] = append(w.byID[id], n)
 	}
 }
@@ -287,6 +300,7 @@ func (w *Network) unlist(n *neighbour) {
 		removeFrom(w.byID, id, n)
 	}
 	n.ids = nil
+	n.unmoved = nil
 }
 
 // Release tells the neighbours with which this broker is listed to stop sending the claims for a
@@ -308,6 +322,7 @@ func (w *Network) Release(clientID string) {
 func (w *Network) onRelease(n *neighbour, clientID string) {
 	id := hashOf(clientID)
 	delete(n.ids, id)
+	delete(n.unmoved, id)
 	removeFrom(w.byID, id, n)
 	if n.isChild() {
 		w.Release(clientID)

@@ -155,6 +155,10 @@ func (s *session) claim() roaming.Claim {
 		c.Login = h.User
 	}
 	s.t.describeForPreviews(&c, s)
+	if h.Failover != nil && s.t.rt.SeparateSites {
+		c.IsOfSeparateSite = true
+		c.HasNeverMoved = h.hasNeverMoved()
+	}
 	if h.left() {
 		c.State = roaming.Left
 	} else if s.conn != nil {

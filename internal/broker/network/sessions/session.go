@@ -63,6 +63,9 @@ type header struct {
 	GapBefore int64 `json:"doubtBefore,omitempty"`
 	// Failover is nil outside the scope Failover (subscriber_proof.go).
 	Failover *failoverRecord `json:"failover,omitempty"`
+	// WasSeparate means that the subscription has left the scope Failover, and has not been merged
+	// with its namesakes yet. They have collected the same messages, and share no history with it.
+	WasSeparate bool `json:"wasSeparate,omitempty"`
 	// Copies has the copies of the backlog that are not complete, one for each broker at most.
 	Copies []copyProgress `json:"copies,omitempty"`
 

@@ -108,6 +108,8 @@ type sessionState struct {
 	Partial bool          `json:"partial,omitempty"` // the session was rebuilt from listings
 	// Failover is the session's record in the scope of that name.
 	Failover *failoverRecord `json:"failover,omitempty"`
+	// WasSeparate is that of the session's header.
+	WasSeparate bool `json:"wasSeparate,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
 	// backlogs has the kept messages, in a state that this broker has built from its listings.

@@ -122,6 +122,7 @@ func (s *subscriber) completeState(st *sessionState) {
 	st.User = s.header.User
 	st.Marks = true
 	st.Failover = s.header.Failover
+	st.WasSeparate = s.header.WasSeparate
 	st.Marked = s.markedMessages().Encode()
 	st.Gap = s.gapForPull()
 	st.Forgotten = max(s.restored, s.forgotten)
@@ -136,6 +137,10 @@ func (s *subscriber) acceptLate(st *sessionState) {
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		s.keepOnly(definitionOf(sub), st)
 		s.endGap(st)
+		isNamesake := (st.WasSeparate || s.header.WasSeparate) && len(st.Subscriptions) > 0
+		if isNamesake && !st.Taken {
+			s.beginGap(s.gapOfAll())
+		}
 	}
 	if _, isMerged := s.mergeLate(st); !isMerged {
 		return
@@ -189,6 +194,9 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	var missing *historyGap
 	if !s.isOnlyCopy {
 		missing = s.missingHistory(cl)
+	}
+	if !cl.incomplete && !s.t.network.Directory().AnyAway() { // no namesake can come late
+		s.header.WasSeparate = false
 	}
 	s.markUnclaimedCopy(cl)
 	all := slices.Concat(cl.states, cl.kept)

@@ -51,7 +51,7 @@ type backlogCopy struct {
 	began  roaming.ConnectTime // of the namesake
 	to     roaming.Route
 	until  int64 // messages from before this time are copied, in ms since the epoch
-	// isNeedless means that the namesake is a twin's, or has had the whole copy.
+	// isNeedless means that the namesake has had the whole copy.
 	isNeedless bool
 
 	request *copyRequest // nil unless the copy is running

@@ -165,6 +165,12 @@ func (d *historyGap) addFollower(to roaming.Route) {
 
 func newGap() *historyGap { return &historyGap{lost: math.MinInt64, left: math.MinInt64} }
 
+// gapOfAll returns the gap of a subscriber that may have received any message so far.
+func (s *subscriber) gapOfAll() *historyGap {
+	now := s.t.rt.Mono()
+	return &historyGap{lost: now, left: now, all: true}
+}
+
 // at converts another broker's gap to this broker's clock.
 func (d *pullGap) at(now time.Duration) *historyGap {
 	age := max(0, d.Age)
@@ -177,17 +183,17 @@ func (d *pullGap) at(now time.Duration) *historyGap {
 func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	h, now := &s.header, s.t.rt.Mono()
 	latest := &sessionState{ConnectTime: h.ConnectTime, Taken: h.Taken}
-	copies, adopted := len(s.subscriptions), h.ConnectTime == someTime
+	copies, adopted := len(s.subscriptions), h.ConnectTime == someTime || h.WasSeparate
 	for _, st := range cl.states {
 		if st.ConnectTime > latest.ConnectTime {
 			latest = st
 		}
 		copies += len(st.Subscriptions)
-		adopted = adopted || st.ConnectTime == someTime
+		adopted = adopted || st.ConnectTime == someTime || (st.WasSeparate && !st.Taken)
 	}
 	// Copies from before sessions could move have collected the same messages, and have no history.
 	if adopted && copies > 1 {
-		return &historyGap{lost: now, left: now, all: true}
+		return s.gapOfAll()
 	}
 	// Each neighbour of an absent broker says when it lost its link to that broker.
 	var found *historyGap

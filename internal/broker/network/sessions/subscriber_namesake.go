@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 )
@@ -18,12 +17,8 @@ import (
 //   - The newer one gets a copy of the older one's backlog, once (subscriber_copy.go).
 //   - A message that the client may have consumed from a namesake gets the redelivered flag.
 //
-// The clients are known to be twins if the older connection answers a probe after the newer one has
-// opened. There is then no copy and no flag.
-
-// probeTime is how long a connection has to answer a probe. The rest of roaming.AnswerTime is for
-// the session state.
-const probeTime = roaming.AnswerTime / 2
+// Two open connections prove nothing, because a rolling deployment starts its new instance before
+// it stops the old one. Only the operator can say that twins exist (core.Runtime.SeparateSites).
 
 // maxNamesakes limits the lists of a failoverRecord, at the price of flagged repeats. A full
 // UsedSince is replaced by an entry for which no namesake answers. Copied loses its oldest entry.
@@ -52,7 +47,7 @@ type namesakes struct {
 }
 
 // onOtherLogin handles a claim whose login is not that of this broker's session.
-func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route, answered func()) {
+func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route) {
 	s := asSubscriber(t.byClientID[c.ClientID])
 	switch {
 	case s == nil || s.header.Failover == nil || s.header.left() || t.takesNoPart():
@@ -62,33 +57,22 @@ func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route, answere
 			t.network.Answer(from, s.claim())
 		}
 	case s.isNamesake(c):
-		s.onNamesake(heardClaim{*c, from}, answered)
-		return
+		s.onNamesake(heardClaim{*c, from})
 	}
-	answered()
 }
 
 func (s *subscriber) isNamesake(c *roaming.Claim) bool {
+	if s.t.rt.SeparateSites || c.IsOfSeparateSite {
+		return false
+	}
 	return c.State != roaming.Left && s.subscriptions[jmsFilter] != nil &&
 		s.header.Failover.Matches(c.Namesake)
 }
 
-func (s *subscriber) onNamesake(c heardClaim, answered func()) {
+func (s *subscriber) onNamesake(c heardClaim) {
 	s.noteNamesake(&c)
-	answer := func(isTwin bool) {
-		isCurrent := s.t.byClientID[c.ClientID] == s.session // it may have ended during the probe
-		if isCurrent && isTwin {
-			s.noteTwin(&c)
-		}
-		if isCurrent && c.from.Flooded {
-			own := s.claim()
-			own.Namesake.IsTwin = isTwin
-			s.t.network.Answer(c.from, own)
-		}
-		answered()
-	}
-	if c.State != roaming.Connecting || s.conn == nil || !s.conn.Probe(probeTime, answer) {
-		answer(false)
+	if c.from.Flooded {
+		s.t.network.Answer(c.from, s.claim())
 	}
 }
 
@@ -103,17 +87,13 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 		}
 		r.UsedSince = append(slices.Clip(r.UsedSince), c.Namesake.Began)
 	}
-	if isNewUse || !r.HasNamesake {
-		r.HasNamesake = true
+	if isNewUse || !r.HasTwin {
+		r.noteNamesake()
 		s.save()
 	}
 	if d := s.durable(s.durableKey.Name); d != nil && isLater {
 		d.SeenOn = cmp.Or(s.t.network.Directory().Name(c.from.Broker()), string(c.from.Broker()))
-		d.MayBeAbandoned = !r.HasTwin
-	}
-	if c.Namesake.IsTwin {
-		s.noteTwin(c)
-		return
+		d.MayBeAbandoned = true
 	}
 	if s.conn != nil && !isLater { // the client may have come from there
 		s.shareUntil(c.usedUntil(h.ConnectTime))
@@ -122,25 +102,6 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 		s.copyFor(c.Namesake.Began, c.from).to = c.from
 	} else if c.State == roaming.Offline {
 		s.askForCopy(c)
-	}
-}
-
-// noteTwin records that a namesake is another client's, so neither needs the other's backlog.
-func (s *subscriber) noteTwin(c *heardClaim) {
-	r, began := s.header.Failover, c.Namesake.Began
-	if d := s.durable(s.durableKey.Name); d != nil {
-		d.SeenOn = ""
-		d.MayBeAbandoned = false
-	}
-	if began > r.Began {
-		s.copyFor(began, c.from).isNeedless = true
-	}
-	isNewlyCopied := r.noteCopied(began)
-	// Every twin answers each connect, so the record is stored only if the answer has changed it.
-	if isNewlyCopied || !r.HasTwin || slices.Contains(r.UsedSince, began) {
-		r.HasTwin = true
-		lists.Remove(&r.UsedSince, began)
-		s.save()
 	}
 }
 
@@ -185,7 +146,8 @@ func (s *subscriber) meetNamesakes() {
 			return !slices.ContainsFunc(answers, isFromIt)
 		}
 		// Nobody can say when a namesake was last used that is out of reach, or has been deleted.
-		if n.mayBeUnheard || slices.ContainsFunc(r.UsedSince, isSilent) {
+		isUnknown := n.mayBeUnheard || slices.ContainsFunc(r.UsedSince, isSilent)
+		if isUnknown && !s.t.rt.SeparateSites {
 			s.shareUntil(h.ConnectTime)
 		}
 		r.UsedSince = nil
@@ -220,6 +182,13 @@ func (s *subscriber) restoreNamesakes() {
 	if r.IsOpen {
 		r.Used = s.t.network.NextConnectTime(0)
 	}
+	if r.hasVerdict() && !s.t.rt.SeparateSites {
+		// The subscription has had no copy from its namesakes, and has not heard when they were used.
+		r.Copied = nil
+		r.SharedUntil = s.t.rt.Wall()
+		r.noteNamesake()
+		s.save()
+	}
 	// The restart has forgotten which messages were copied, and a peer may still bring them directly.
 	r.SharedUntil = max(r.SharedUntil, r.CopiedUntil)
 	s.markShared()
@@ -232,7 +201,7 @@ func (s *subscriber) mayHaveMissedClaims() bool { return s.since <= s.t.relinked
 // mayHaveAbsentNamesake reports whether a neighbour that is away has a subscription with a claim's
 // client id, name and topic, from which the client may have come.
 func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool {
-	if c.State != roaming.Connecting {
+	if c.State != roaming.Connecting || c.IsOfSeparateSite {
 		return false
 	}
 	// The TTLs may keep the two brokers apart, as they do two spokes of a hub.

@@ -25,10 +25,15 @@ type failoverRecord struct {
 	roaming.Namesake
 	// IsOpen means that a consumer may have been open after Used.
 	IsOpen bool `json:"open,omitempty"`
+	// HasArrived means that a failover client has brought its login here from another broker.
+	HasArrived bool `json:"arrived,omitempty"`
 	// HasNamesake means that another broker has a matching subscription with a different login.
 	HasNamesake bool `json:"hasNamesake,omitempty"`
-	// HasTwin means that a namesake has once been another client's.
+	// HasTwin is written with HasNamesake, for a rollback. Only with it does 0.10.0 keep a failover
+	// client from taking another client's subscription away.
 	HasTwin bool `json:"hasTwin,omitempty"`
+	// HasNoVerdict is written with HasTwin. 0.10.0 drops it; see hasVerdict.
+	HasNoVerdict bool `json:"noVerdict,omitempty"`
 	// UsedSince has the Began of each namesake that a client has used since the last connect here.
 	UsedSince []roaming.ConnectTime `json:"usedSince,omitempty"`
 	// SharedUntil is the latest time at which the client may have consumed from a namesake,
@@ -39,6 +44,21 @@ type failoverRecord struct {
 	// CopiedUntil is a time after which no copied message was sent, in ms since the epoch.
 	CopiedUntil int64 `json:"copiedUntil,omitempty"`
 }
+
+// probeTime is how long a connection has to answer a probe. The rest of roaming.AnswerTime is for
+// the session state.
+const probeTime = roaming.AnswerTime / 2
+
+// noteNamesake records that the subscription has a namesake.
+func (r *failoverRecord) noteNamesake() {
+	r.HasNamesake = true
+	r.HasTwin = true
+	r.HasNoVerdict = true
+}
+
+// hasVerdict reports whether 0.10.0 has written the record after it took a namesake for another
+// client's. Copied then lists namesakes whose backlog has never been copied.
+func (r *failoverRecord) hasVerdict() bool { return r.HasTwin && !r.HasNoVerdict }
 
 func (t *table) needsProof() bool { return t.network.Scope() == roaming.Failover }
 
@@ -63,6 +83,11 @@ func (h *header) claimedNamesake() *roaming.Namesake {
 		return nil
 	}
 	return new(h.Failover.Namesake)
+}
+
+// hasNeverMoved returns the roaming.Claim.HasNeverMoved of a session.
+func (h *header) hasNeverMoved() bool {
+	return h.Failover != nil && !h.Failover.HasArrived && !h.Unsettled && !h.left()
 }
 
 // recordExisting gives a session the record of a subscription that has begun without one.
@@ -126,13 +151,16 @@ func (t *Subscribers) prove(cl *claim, s *subscriber) {
 		cl.Namesake.Began = s.header.Failover.Began
 		cl.Namesake.Used = s.header.Failover.Used
 	}
+	if t.rt.SeparateSites {
+		cl.IsOfSeparateSite = true
+		cl.HasNeverMoved = !cl.conn.Info.FailoverReconnect && (s == nil || s.header.hasNeverMoved())
+	}
 }
 
 // mayBeOfTwin reports whether a failover client has come to a subscription that another client may
 // use, whose broker is this one.
 func (s *subscriber) mayBeOfTwin(cl *claim) bool {
-	return cl.conn.Info.FailoverReconnect && s.header.Login != cl.Login && s.continuesFor(cl) &&
-		s.header.Failover.HasTwin
+	return cl.conn.Info.FailoverReconnect && s.header.Login != cl.Login && s.continuesFor(cl)
 }
 
 // needsAnswers reports whether a command must wait for the echo of its claim. It must if the
@@ -141,6 +169,9 @@ func (s *subscriber) mayBeOfTwin(cl *claim) bool {
 func (cl *claim) needsAnswers(s *subscriber) bool {
 	if cl.conn.Info.FailoverReconnect || (s != nil && s.header.left()) {
 		return true
+	}
+	if cl.IsOfSeparateSite {
+		return false
 	}
 	resumes := cl.wanted != nil && s != nil && s.continuesFor(cl)
 	return resumes && (s.header.Failover.HasNamesake || s.mayHaveMissedClaims())
@@ -168,6 +199,7 @@ func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 	r.Definition = cl.Namesake.Definition
 	r.User = cl.Namesake.User
 	r.HasNoUser = false
+	r.HasArrived = r.HasArrived || (isNewLogin && cl.conn.Info.FailoverReconnect)
 	// Only an unsettled session can have older copies.
 	if h.Unsettled && !h.left() && h.Failover != nil {
 		r.Former = h.Failover.Former
@@ -211,9 +243,14 @@ func (r *failoverRecord) merge(earlier *failoverRecord) {
 		return
 	}
 	r.Began = min(r.Began, earlier.Began)
-	r.HasNamesake = r.HasNamesake || earlier.HasNamesake
+	if earlier.HasNamesake {
+		r.noteNamesake()
+	}
 	for _, f := range earlier.Former {
 		r.addFormer(f)
+	}
+	if earlier.hasVerdict() {
+		return
 	}
 	for _, began := range earlier.Copied {
 		r.noteCopied(began)
@@ -240,7 +277,8 @@ func (t *Subscribers) sortClaim(c *roaming.Claim, from roaming.Route, answered f
 	}
 	if s == nil || s.header.Login != c.Login {
 		t.noteClaim(c, from)
-		t.onOtherLogin(c, from, answered)
+		t.onOtherLogin(c, from)
+		answered()
 		return
 	}
 	judge := func() { t.judgeClaim(c, from, answered) }

@@ -182,6 +182,7 @@ func (t *Subscribers) adaptLogins() {
 		h, sub, d := &s.header, s.subscriptions[jmsFilter], s.durable(s.durableKey.Name)
 		switch {
 		case !t.needsProof():
+			h.WasSeparate = h.WasSeparate || (h.Failover != nil && !h.left())
 			h.Failover = nil
 			if sub != nil {
 				h.Login = t.loginFor(sub)
