@@ -11,7 +11,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	htmlcharset "golang.org/x/net/html/charset"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
@@ -54,27 +53,12 @@ func IsUTF16(data []byte) bool {
 	return bytes.HasPrefix(data, []byte(markOfUTF16LE)) || bytes.HasPrefix(data, []byte(markOfUTF16BE))
 }
 
-// sampleBytes is how much of its input DetermineEncoding reads.
-const sampleBytes = 1024
-
 // Undeclared decodes a name, a password or a body that Java reads as ISO 8859-1, but that its
 // author may have written in UTF-8.
 func Undeclared(raw string) string {
-	// DetermineEncoding ignores the last character and all bytes after sampleBytes, and it obeys a
-	// byte order mark or a <meta> element. So its sample has a blank for each run of ASCII, and a
-	// blank at each end.
-	sample := []byte{' '}
-	for i := 0; i < len(raw) && len(sample) < sampleBytes; i++ {
-		if raw[i] >= utf8.RuneSelf {
-			sample = append(sample, raw[i])
-		} else if sample[len(sample)-1] != ' ' {
-			sample = append(sample, ' ')
-		}
-	}
-	if _, name, _ := htmlcharset.DetermineEncoding(append(sample, ' '), ""); name == "utf-8" {
+	if utf8.ValidString(raw) {
 		return raw
 	}
-	// The other answer is Windows-1252, which differs from Java's reading in the bytes 0x80 to 0x9F.
 	text, _ := charmap.ISO8859_1.NewDecoder().String(raw) // each byte is a character
 	return text
 }
