@@ -152,7 +152,8 @@ func TestClientsUseAnyBrokerOfAPlainMeshThroughItsOrdinaryEvents(t *testing.T) {
 }
 
 func TestTheShopsOfAPlainHubAreTwinsThroughItsOrdinaryEvents(t *testing.T) {
-	for name, flags := range map[string][]string{"one hop": {"--one-hop"}, "routed": nil} {
+	for name, flags := range map[string][]string{"one hop": {"--one-hop"}, "routed": nil,
+		"own-broker": {"--clients=own-broker"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			playTwinShops(t, startPlainNetwork(t, `duplex="true"`, flags, "ba", "ca"))
@@ -196,26 +197,42 @@ func playTwinShops(t *testing.T, n *plainNetwork) {
 	}
 }
 
-func TestAJavaClientThatAnswersAProbeGivesItsTwinNoCopy(t *testing.T) {
-	t.Parallel()
-	n := startPlainNetwork(t, `duplex="true"`, nil, "ba")
+// A second site and the new instance of a rolling deployment look the same, so the answer decides.
+func TestTheAnswerDecidesWhetherAnOverlappingJavaClientGetsTheBacklog(t *testing.T) {
+	for name, tt := range map[string]struct {
+		flags  []string
+		copies int
+	}{"no answer": {nil, 3}, "own-broker": {[]string{"--clients=own-broker"}, 0}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := overlapWithBacklog(t, startPlainNetwork(t, `duplex="true"`, tt.flags, "ba"), tt.copies)
+			isUnflagged := func(m jms.Msg) bool { return !m.Redelivered }
+			if len(got) != 1+tt.copies || got[0].Redelivered || slices.ContainsFunc(got[1:], isUnflagged) {
+				t.Errorf("the second client has received %+v, want the new message without the flag, and"+
+					" %d flagged copies", got, tt.copies)
+			}
+		})
+	}
+}
+
+// overlapWithBacklog subscribes on b while a client with the same id has three unacknowledged
+// messages on a. It sends one more, closes the first client, and returns what the second receives.
+func overlapWithBacklog(t *testing.T, n *plainNetwork, copies int) []jms.Msg {
 	a, b := n.brokers[0], n.brokers[1]
 	d := jms.Start(t, jms.V5)
 	sender := d.Connect(a.URL())
-	east := must.Get(d.Dial(jms.ConnectOptions{URL: a.URL(), ClientID: "till"}))(t)
-	unacknowledged := durableOf(east.Session(jms.Client), "prices")
+	first := must.Get(d.Dial(jms.ConnectOptions{URL: a.URL(), ClientID: "till"}))(t)
+	unacknowledged := durableOf(first.Session(jms.Client), "prices")
 	sender.Send("topic://prices", 3, "old")
 	unacknowledged.Wait(3, wait.Timeout)
 
-	west := durableOf(must.Get(d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "till"}))(t).
+	second := durableOf(must.Get(d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "till"}))(t).
 		Session(jms.Auto), "prices")
-	// The probe has reached the older client before this message, and is answered at once.
 	sender.Send("topic://prices", 1, "new")
 	unacknowledged.Wait(4, wait.Timeout)
-	must.OK(t, east.Close())
-	west.Wait(1, wait.Timeout)
-	west.Silent(time.Second)
-	if got := west.Received(); len(got) != 1 || got[0].Redelivered {
-		t.Errorf("the twin has received %+v, want only the new message, without the flag", got)
-	}
+	second.Wait(1, wait.Timeout)
+	must.OK(t, first.Close())
+	second.Wait(1+copies, wait.Timeout)
+	second.Silent(time.Second)
+	return second.Received()
 }
