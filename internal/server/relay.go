@@ -46,13 +46,16 @@ func masterOf(view *member.Status) string {
 	return view.Master
 }
 
-// endRelays ends the requests to a master that is gone. Its machine may be silent, so that nothing
-// else would end them. x.mu is held.
-func (x *slave) endRelays() {
+// lastAnswerTime is how long a slave still waits for the answers of a replaced master.
+// A transfer takes a few milliseconds, so the news of it can overtake the answer to its request.
+const lastAnswerTime = time.Second
+
+// endRelays ends the requests to a master that is gone, after a time. Its machine may be silent, so
+// that nothing else would end them. x.mu is held.
+func (x *slave) endRelays(after time.Duration) {
 	for c := range x.relayed {
-		c.abort()
+		_ = c.SetDeadline(time.Now().Add(after)) // it may be closed already
 	}
-	clear(x.relayed)
 }
 
 // relayedConn is a connection to the master that the slave knows of.

@@ -97,7 +97,7 @@ func (x *slave) follow(view *member.Status) {
 	old, over := x.view, x.over
 	x.view = view
 	if masterOf(view) != masterOf(old) {
-		x.endRelays()
+		x.endRelays(lastAnswerTime)
 	}
 	x.mu.Unlock()
 	x.lapses.followGroup(old, view)
@@ -190,7 +190,7 @@ func (x *slave) end(err error) error {
 	defer x.cancel(nil)
 	x.mu.Lock()
 	x.over = true
-	x.endRelays()
+	x.endRelays(0)
 	server := x.server
 	x.mu.Unlock()
 	if server != nil {
