@@ -104,6 +104,7 @@ func backlogs(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]jms.Ms
 			m := &all[name][i]
 			m.At, m.Redelivered = time.Time{}, false // an interruption may have marked it
 			delete(m.Props, "JMSXDeliveryCount")
+			delete(m.Props, "redeliveryDelay") // Hopwire adds it to such a mark
 		}
 	}
 	all["queue://ActiveMQ.DLQ"][0].ID = "" // it has the id of the second, and gets a new one

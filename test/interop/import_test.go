@@ -115,6 +115,10 @@ func TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles(t *testing.T) {
 			if c.adapter == cleaning && want["empty queue"] == nil {
 				t.Error("ActiveMQ has not kept the empty queue")
 			}
+			// KahaDB does not record whether a consumer has failed, so its flag alone makes no dead letter.
+			for _, m := range want["SEEN"] {
+				m.Props["redeliveryDelay"] = "byte:0"
+			}
 			for _, b := range imports {
 				checkImport(t, d, b, want)
 			}
