@@ -125,7 +125,12 @@ func bridgeTo(s shell, program, peer string) {
 		must.OK(t, from.Close())
 		must.OK(t, to.Close())
 	}
-	s.expect(0, `^broker b .* RUNNING +forwarded 50, received 50`, program, "status", "-b", "b")
+	// The bridge counts a message when it is stored, which may be after its delivery.
+	counted := regexp.MustCompile(`(?ms)^broker b .* RUNNING +forwarded 50, received 50`)
+	wait.For(t, wait.Timeout, "the bridge's counts", func() (string, bool) {
+		out, err := s.command(program, "status", "-b", "b").CombinedOutput()
+		return string(out), err == nil && counted.Match(out)
+	})
 	s.expect(0, `^broker b stopped$`, program, "stop", "--data-dir", "b")
 	exited()
 }
