@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/network"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 	"hopwire/test/kit/must"
@@ -50,7 +51,7 @@ func asker(t *testing.T, n *node, user string) func(question string) string {
 	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	peer := openwireraw.Greet(t, c, openwireraw.Hello(func(o *openwire.HelloOptions) {
 		*o = openwire.HelloOptions{MaxFrameSize: 1 << 20,
-			Extra: primitive.Map{{Key: "HopwireLink", Value: int32(7)}}}
+			Extra: primitive.Map{{Key: "HopwireLink", Value: int32(network.OldestLevel)}}}
 	}))
 	peer.Send(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: user}, BrokerName: user,
 		NetworkConnection: true})
