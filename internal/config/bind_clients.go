@@ -27,8 +27,10 @@ func (b *Broker) HasSeparateSites() bool { return b.Clients == OwnBroker && !b.R
 func (b *builder) clients(at Pos) Clients {
 	source, given := "--clients", string(b.opts.Clients)
 	if given == "" {
-		source = ClientsVariable
-		given, _ = b.opts.LookupEnv(ClientsVariable)
+		if value, isSet := b.opts.LookupEnv(ClientsVariable); isSet {
+			source = ClientsVariable
+			given = value
+		}
 	}
 	answer := Clients(strings.ToLower(strings.TrimSpace(given)))
 	if answer == "" || answer == AnyBroker || answer == OwnBroker {
