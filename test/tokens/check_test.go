@@ -41,7 +41,7 @@ func TestCheckFindsMistakesWithoutContactingTheProvider(t *testing.T) {
 			<networkConnector name="up" uri="static:(tcp://127.0.0.1:1)" %s/></networkConnectors>
 			<transportConnectors><transportConnector uri="tcp://127.0.0.1:61616"/></transportConnectors>
 			<plugins>%s</plugins></broker>`, c.connector, plugins))
-		out, err := broker.Command(t, "check",
+		out, err := broker.Command(t, "check", "--clients=own-broker",
 			"-Djava.security.auth.login.config="+writeLogins(t, module+c.options), file).CombinedOutput()
 		text := strings.Join(strings.Fields(string(out)), " ")
 		if !strings.Contains(text, c.want) {
