@@ -1,10 +1,6 @@
 package config
 
-import (
-	"strings"
-
-	"hopwire/internal/domain/network"
-)
+import "strings"
 
 // Clients is the operator's answer to the question which brokers a client may use. The brokers
 // cannot find that out, because one client that moves sends the same frames as two clients with one
@@ -65,7 +61,7 @@ func (b *builder) reviewAnswer(n *bean, out *Broker) {
 				Fix("remove the TTL, unless it reaches every broker that clients use")
 		}
 	}
-	if len(out.Networks) > 0 && out.Name == network.DefaultBrokerName {
+	if len(out.Networks) > 0 && out.Name == "localhost" {
 		b.Caution(n.pos, "the broker has the default name, and --clients=any-broker").
 			So("brokers that share a name take each other for one broker that has been rebuilt").
 			Fix("give each broker its own brokerName")

@@ -28,8 +28,9 @@ type virtualState struct {
 	// fedByPeers remembers which queues got a copy of which peer's message, and fedFromAfar the same
 	// for messages that crossed several bridges. See virtual_network.go.
 	fedByPeers, fedFromAfar audit.Digest
-	fedByClients            audit.Digest                                                // see NoteClientCopy
-	sharesQueue             func(peer message.BrokerID, queue message.Destination) bool // or nil
+	fedByClients            audit.Digest // see NoteClientCopy
+
+	sharesQueue func(peer message.BrokerID, queue message.Destination) bool // or nil
 }
 
 // fanOut caches the targets of a virtual destination.
