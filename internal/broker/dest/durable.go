@@ -422,6 +422,7 @@ func (s *Durable) delete() {
 	d, r := s.Dest, s.Dest.r
 	s.EndDiversion()
 	r.journal.DropDestination(d.ID)
+	r.journal.ForgetRecords(&d.State)
 	d.endFeed()
 	s.setOwner(nil)
 	s.forgetName()
