@@ -15,11 +15,14 @@ type footprint struct {
 // slowTables have a fixed size that a simulated year does not reach. "What grows with age" in the
 // manual lists them, and test/ageing measures them.
 var slowTables = map[string]bool{
-	"audit.Digest":        true,
-	"audit.Records":       true,
-	"groups.order.groups": true,
-	"journal.pool":        true,
-	"roaming.generations": true,
+	"audit.Digest":           true,
+	"audit.Records":          true,
+	"dest.temps.creators":    true,
+	"groups.order.groups":    true,
+	"ingress.detours.blocks": true, // one for every 256 of the audit.Records
+	"journal.pool":           true,
+	"roaming.generations":    true,
+	"temps.Table.requesters": true,
 }
 
 type reference struct {
