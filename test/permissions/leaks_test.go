@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -156,7 +157,10 @@ func TestNoMarkInAMessageReachesAnotherTeam(t *testing.T) {
 	taps := listenEverywhere(p, temps)
 	monitor := p.listen("openwire", "app", "topic://ActiveMQ.Advisory.>", consuming)
 	targets := []string{dlq, temps[0]}
-	for protocol, send := range senders {
+	// A finding quotes the id of its latest message, and only an AMQP sender's id has a mark.
+	// So AMQP, whose name is first, sends last.
+	for _, protocol := range slices.Backward(slices.Sorted(maps.Keys(senders))) {
+		send := senders[protocol]
 		for _, f := range fatesOf(protocol, temps) {
 			send(p, f, nil)
 		}
