@@ -20,7 +20,8 @@
 //
 // A durable subscription of another protocol is a session with one subscription. These sessions
 // have a table of their own, [Subscribers]. By default they move only with proof
-// (subscriber_proof.go), and are otherwise copied (subscriber_namesake.go).
+// (subscriber_proof.go), and are otherwise copied (subscriber_namesake.go). For both kinds,
+// identity.go decides whether the sessions on two brokers belong to one client.
 //
 // Both kinds of session move in the same way, so they share most of their code:
 //
@@ -108,7 +109,7 @@
 //   - A session that has left ends only if its successor answers, and no broker has messages on
 //     their way to it (objection.go).
 //   - Each broker has a directory of listings for its neighbours' sessions (directory.go). A
-//     device whose broker has died therefore gets what waits for it on the next (failover.go).
+//     device whose broker has died therefore gets what waits for it on the next (device_backlog.go).
 //
 // With roamingClients, the directory also makes a session independent of its broker. A neighbour
 // hands kept messages over from a stand-in, which is a session that it creates for this purpose.

@@ -10,15 +10,12 @@ import (
 )
 
 // Two subscriptions on different brokers are namesakes if their client id, name, user, topic and
-// selector match, but nothing proves that they are one client's. The client may have restarted on
-// the other broker, or there may be two clients (twins). What follows harms neither:
+// selector match, but nothing proves that they are one client's (identity.go). The client may have
+// restarted on the other broker, or there may be two clients (twins). What follows harms neither:
 //
 //   - Both subscriptions stay, and both collect all messages.
 //   - The newer one gets a copy of the older one's backlog, once (subscriber_copy.go).
 //   - A message that the client may have consumed from a namesake gets the redelivered flag.
-//
-// Two open connections prove nothing, because a rolling deployment starts its new instance before
-// it stops the old one. Only the operator can say that twins exist (core.Runtime.SeparateSites).
 
 // maxNamesakes limits the lists of a failoverRecord, at the price of flagged repeats. A full
 // UsedSince is replaced by an entry for which no namesake answers. Copied loses its oldest entry.
@@ -49,10 +46,12 @@ type namesakes struct {
 // onOtherLogin handles a claim whose login is not that of this broker's session.
 func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route) {
 	s := asSubscriber(t.byClientID[c.ClientID])
+	if s == nil || s.header.left() || t.takesNoPart() {
+		return
+	}
 	switch {
-	case s == nil || s.header.Failover == nil || s.header.left() || t.takesNoPart():
-	case t.sessionFor(c.ClientID, s.header.Login, from) == nil:
-	case s.header.Failover.Continues(c.Login, c.ConnectTime):
+	case s.header.Failover == nil || t.sessionFor(c.ClientID, s.header.Login, from) == nil:
+	case s.identify(c) == same:
 		if c.State != roaming.Connected { // else that broker repeats its claim when the consumer closes
 			t.network.Answer(from, s.claim())
 		}
@@ -61,12 +60,10 @@ func (t *Subscribers) onOtherLogin(c *roaming.Claim, from roaming.Route) {
 	}
 }
 
+// isNamesake reports whether the claimed subscription and this one both collect messages, and may
+// be one client's.
 func (s *subscriber) isNamesake(c *roaming.Claim) bool {
-	if s.t.rt.SeparateSites || c.IsOfSeparateSite {
-		return false
-	}
-	return c.State != roaming.Left && s.subscriptions[jmsFilter] != nil &&
-		s.header.Failover.Matches(c.Namesake)
+	return c.State != roaming.Left && s.subscriptions[jmsFilter] != nil && s.identify(c) == unknown
 }
 
 func (s *subscriber) onNamesake(c heardClaim) {
@@ -136,8 +133,7 @@ func (s *subscriber) markShared() {
 func (s *subscriber) meetNamesakes() {
 	h, r, n := &s.header, s.header.Failover, &s.namesakes
 	answers := slices.DeleteFunc(n.answers, func(c heardClaim) bool {
-		return r.Continues(c.Login, c.ConnectTime) || !s.isNamesake(&c.Claim) ||
-			!s.isReadable(s.subscriptions[jmsFilter], c.from)
+		return !s.isNamesake(&c.Claim) || !s.isReadable(s.subscriptions[jmsFilter], c.from)
 	})
 	isNewConnect := s.claimedBy != n.metBy
 	if isNewConnect {

@@ -1,11 +1,8 @@
 package sessions
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
 
-	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
 )
@@ -60,22 +57,9 @@ func (r *failoverRecord) noteNamesake() {
 // client's. Copied then lists namesakes whose backlog has never been copied.
 func (r *failoverRecord) hasVerdict() bool { return r.HasTwin && !r.HasNoVerdict }
 
-func (t *table) needsProof() bool { return t.network.Scope() == roaming.Failover }
-
 // hasStoppedMoving reports whether the session is from a time with roamingClients or followDurable,
 // and the broker now has neither. No other broker answers the claims of such a session.
 func (s *session) hasStoppedMoving() bool { return s.t.needsProof() && s.header.Failover == nil }
-
-// provenLogin returns the login of a subscription that a connection uses. c is nil if the
-// connection is unknown. Only the login of a failover client can be the same on two brokers.
-func (t *table) provenLogin(definition string, c *conn.Conn) string {
-	parts := []string{definition, string(t.rt.ID)}
-	if c != nil && c.FailsOver() {
-		parts = []string{definition, string(c.ID), c.Principal.User}
-	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
-	return fmt.Sprintf("%x", sum[:16])
-}
 
 // claimedNamesake returns the roaming.Claim.Namesake of a session, or nil in other scopes.
 func (h *header) claimedNamesake() *roaming.Namesake {
@@ -155,12 +139,6 @@ func (t *Subscribers) prove(cl *claim, s *subscriber) {
 		cl.IsOfSeparateSite = true
 		cl.HasNeverMoved = !cl.conn.Info.FailoverReconnect && (s == nil || s.header.hasNeverMoved())
 	}
-}
-
-// mayBeOfTwin reports whether a failover client has come to a subscription that another client may
-// use, whose broker is this one.
-func (s *subscriber) mayBeOfTwin(cl *claim) bool {
-	return cl.conn.Info.FailoverReconnect && s.header.Login != cl.Login && s.continuesFor(cl)
 }
 
 // needsAnswers reports whether a command must wait for the echo of its claim. It must if the

@@ -154,13 +154,6 @@ func definitionOf(sub *Subscription) string {
 	return fmt.Sprintf("%x", sum[:16])
 }
 
-func (t *Subscribers) loginFor(sub *Subscription) string {
-	if t.network.Scope() == roaming.Durables {
-		return definitionOf(sub)
-	}
-	return ""
-}
-
 // validForSubscriber reports whether a session of Subscribers could have sent a session state.
 func (st *sessionState) validForSubscriber() bool {
 	for _, sub := range st.Subscriptions {
