@@ -138,5 +138,8 @@ func (n *Node) Reconfigure(file *config.Config) {
 	n.options = n.cfg.options(n.ID())
 }
 
+// SetActiveMQ changes NodeConfig.ActiveMQ for the broker's later links, as a migration does.
+func (n *Node) SetActiveMQ(imitates bool) { n.cfg.ActiveMQ = imitates }
+
 // SetLevel changes NodeConfig.Level for the broker's later links, as an upgrade or a rollback does.
 func (n *Node) SetLevel(level int) { n.cfg.Level = level }

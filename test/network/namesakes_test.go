@@ -134,6 +134,22 @@ func TestARestartedSubscriberGetsTheMessagesThatWereStillOnTheirWay(t *testing.T
 	}
 }
 
+// The spoke has no subscription of that client id, so it gets no other claim of the subscriber.
+func TestACopyBetweenTwoHubsWaitsForEverySpokeOfBoth(t *testing.T) {
+	t.Parallel()
+	for _, move := range []string{"close C; sub new topic://T as C durable=s", "failover C new"} {
+		var s story
+		s.add("broker old; broker new; link old=new ttl=1")
+		for i := range network.HubLinks + 1 {
+			s.add("broker s%d; link s%[1]d=old name=old ttl=1; link s%[1]d=new name=new ttl=1", i)
+		}
+		s.add("run 2s; sub old topic://T as C durable=s failover; run 2s")
+		s.add("bandwidth s0-old bytes=300; send s0 topic://T n=50 body=10000; run 10s")
+		s.add("%s; run 40m; count C", move)
+		s.prints(t, "C got 50, 50 different\n")
+	}
+}
+
 // With a TTL of 1, what a spoke sends to the old hub reaches the new hub only with the copy.
 func TestACopyBetweenTwoHubsWaitsForTheSpokeOfATwin(t *testing.T) {
 	t.Parallel()

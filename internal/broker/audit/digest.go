@@ -8,8 +8,12 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// recentRuns is how many messages a Succession remembers at least.
-const recentRuns = 4096
+const (
+	// recentRuns is how many messages a Succession remembers at least.
+	recentRuns = 4096
+	// copiedRuns replaces recentRuns for the copies of a backlog. Encoded, they have at most 2 MB.
+	copiedRuns = 1 << 16
+)
 
 // Digest is a bounded set of recent messages. It holds 64-bit hashes in place of ids, so that it is
 // small enough to keep for each device and to send to another broker. The zero value is empty.
@@ -105,8 +109,24 @@ type Succession struct {
 	// Key must be in each message that is handed over.
 	Key int64
 	// Offered counts the calls of Admit.
-	Offered           uint64
+	Offered uint64
+	// TakesCopies makes it remember copiedRuns, because several brokers may send the same backlog.
+	TakesCopies       bool
 	published, handed Digest
+}
+
+// Arrived returns the messages that the successor has had, each half as an encoded Digest.
+func (s *Succession) Arrived() [][2][]byte {
+	return [][2][]byte{s.published.Encode(), s.handed.Encode()}
+}
+
+// ArrivedDigest decodes the result of Succession.Arrived.
+func ArrivedDigest(encoded [][2][]byte) *Digest {
+	d := &Digest{}
+	for _, half := range encoded {
+		d.Merge(half, copiedRuns+recentRuns)
+	}
+	return d
 }
 
 // Consumed adds the encoded Digest of messages that the subscriber has had on any broker.
@@ -142,6 +162,10 @@ func (s *Succession) Admit(m *message.Message, isRetained bool) bool {
 	if has(m.Destination.Name) || (isRetained && has(name)) {
 		return false
 	}
-	s.handed.Add(&m.ID, name, recentRuns)
+	if s.TakesCopies {
+		s.handed.Add(&m.ID, name, copiedRuns)
+	} else {
+		s.handed.Add(&m.ID, name, recentRuns)
+	}
 	return true
 }

@@ -40,7 +40,8 @@ type historyGap struct {
 	sentBefore int64
 	leadMs     int64 // see MarkArrivalsBefore
 
-	sharedUntil int64 // see MarkSharedUntil
+	sharedUntil  int64 // see MarkSharedUntil
+	sharedBefore int64 // see MarkSentBefore
 }
 
 // MarkPending marks the messages that the subscription has now as redelivered.
@@ -86,9 +87,12 @@ func (s *Durable) MarkArrivalsBefore(wall, leadMs int64) {
 	s.gap.leadMs = leadMs
 }
 
-// MarkSharedUntil marks the messages that have come or were sent up to a time in ms since the
-// epoch, whenever they leave. Until then the subscriber may have used another subscription.
+// MarkSharedUntil says that the subscriber may have used another subscription up to a time, in ms
+// since the epoch. A message that was sent or has arrived by then is marked when it is delivered.
 func (s *Durable) MarkSharedUntil(wall int64) { s.gap.sharedUntil = wall }
+
+// MarkSentBefore is MarkSharedUntil for the messages of peers only. A time of 0 ends the marking.
+func (s *Durable) MarkSentBefore(wall int64) { s.gap.sharedBefore = wall }
 
 // EndGap stops the marking of messages that arrive. The earlier ones are still marked, because a
 // history does not have the messages that were delivered and not acknowledged.
@@ -121,6 +125,7 @@ func (s *Durable) MarkIfInGap(e *queue.Entry) {
 		(d.sparesLocal && len(m.BrokerPath) == 0)
 	isShared := d.sharedUntil != 0 &&
 		(m.BrokerInTime <= d.sharedUntil || wasSentBefore(m, d.sharedUntil+1))
+	isShared = isShared || (d.sharedBefore != 0 && wasSentBefore(m, d.sharedBefore))
 	isUnclaimed := position <= d.unclaimedUpTo &&
 		min(m.BrokerInTime, network.SentAt(m)) <= d.unclaimedUntil
 	if position <= d.pendingUpTo || (isOlder && !neverLeft) || isShared || isUnclaimed {

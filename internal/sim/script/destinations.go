@@ -137,6 +137,7 @@ func (s *Script) reconfigure(l line) error {
 		return err
 	}
 	n.SetLevel(l.number("level", 0))
+	n.SetActiveMQ(l.has("activemq"))
 	file, err := s.fileOf(l)
 	if err != nil {
 		return err

@@ -218,6 +218,14 @@ func (w *Network) audience(c *Claim, from *neighbour) (to []*neighbour) {
 			to = append(to, n)
 		}
 	}
+	if c.Ending != nil && c.Namesake != nil {
+		// A spoke of two hubs may have messages that it sends only to the hub of the ending subscription.
+		for _, n := range w.links {
+			if n.isChild() && !n.ids[id] && !n.LeadsToSpoke() {
+				to = append(to, n)
+			}
+		}
+	}
 	return to
 }
 

@@ -84,6 +84,8 @@ type claim struct {
 	namesakes []heardClaim    // the claims with other logins, in the scope Failover
 	// hasAbsentNamesake means that a broker which is away has a subscription of the same name.
 	hasAbsentNamesake bool
+	hasHeardOfDistant bool // a hub has answered with a distantUse
+	isUnanswered      bool // the command does not wait for the claim's echo, which is still to come
 }
 
 // ask floods a claim. If it returns true, it calls ready when the other brokers have answered.

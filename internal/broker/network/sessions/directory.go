@@ -42,7 +42,9 @@ type directory struct {
 	// directory costs a network nothing.
 	active bool
 	relays bool // this broker has had two neighbours at the same time
-	review spareReview
+	// toldPeers is the listMark.Peers that the neighbours have been sent.
+	toldPeers []message.BrokerID
+	review    spareReview
 	// sibling is the directory of Subscribers for that of Devices, and the reverse. The same network
 	// durable subscriptions keep messages for both.
 	sibling *directory
@@ -80,6 +82,11 @@ type peerEntry struct {
 	Name string `json:"name,omitempty"`
 	// Outdated means that the neighbour may have subscriptions that it has not listed (kept_spare.go).
 	Outdated bool `json:"outdated,omitempty"`
+
+	// Peers, in the scope Failover, has the neighbour's own peers (tellPeers). IsOneHop means
+	// that a TTL of 1 applies to its link.
+	Peers    []message.BrokerID `json:"peers,omitempty"`
+	IsOneHop bool               `json:"oneHop,omitempty"`
 
 	// Run identifies the run of the neighbour that has sent the last list of sessions.
 	Run uint64 `json:"run,omitempty"`
@@ -123,6 +130,7 @@ type listing struct {
 	// It is 0 if that was in an earlier run, or in the first listing of the subscription.
 	leftAt int64
 	copy   *dest.Durable // the durable subscription that the kept messages are copied into, or nil
+	use    listedUse
 }
 
 type listingKey struct {
@@ -168,6 +176,8 @@ type listMark struct {
 	Begins bool `json:"begins,omitempty"`
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
+	// Peers is that of the sender's peerEntry.
+	Peers []message.BrokerID `json:"peers,omitempty"`
 	// Run identifies the sender's run. Stored is the highest connect time in its store at its start,
 	// and Synced the highest that is on its disk now. They come with Begins.
 	Run    uint64              `json:"run,omitempty"`
@@ -255,6 +265,10 @@ func (t *table) LinksChanged(peer message.BrokerID) {
 	if !d.relays && t.network.Neighbours() > 1 {
 		d.relays = true
 		t.network.TellAll(sessionMessage{List: &listMark{Relays: true}}.encode())
+	}
+	d.tellPeers()
+	for _, l := range d.listingsOf(peer) { // before the neighbour delivers what was kept for it
+		d.introduce(l)
 	}
 	// A link that ends may lose session messages, so the list is repeated on any parallel link.
 	t.network.Tell(peer, sessionMessage{List: d.firstMark()}.encode())
@@ -393,6 +407,7 @@ func (d *directory) onMessage(m *sessionMessage, from roaming.Route) (valid bool
 		return false
 	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
 	case m.List != nil:
+		d.peer(from.Broker()).IsOneHop = !from.Allows(1)
 		d.onMark(from.Broker(), from.Link, m.List)
 	case m.Synced != 0:
 		d.onSynced(from.Broker(), m.Synced)
@@ -464,6 +479,9 @@ func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMa
 		p.Name = d.t.network.Directory().Peer(peer).Name
 		p.Outdated = false
 		p.heard = true
+		if m.Peers != nil && len(m.Peers) <= network.HubLinks {
+			p.Peers = m.Peers
+		}
 		d.putPeer(peer)
 	}
 	var outdated []*listing
@@ -515,6 +533,7 @@ func (d *directory) onHolds(peer message.BrokerID, m *sessionMessage) {
 			Listed: m.Holds.listed(), peer: peer, heardAt: d.t.rt.Mono()}
 		d.add(l)
 		d.putListing(l)
+		defer d.introduceAll(l)
 	}
 	d.peer(peer).listings[l] = true
 	if isOlder {
@@ -675,6 +694,8 @@ func (d *directory) restore(records []store.Record) {
 			p := d.peer(r.Peer)
 			p.Relays = r.Entry.Relays
 			p.Name = r.Entry.Name
+			p.Peers = r.Entry.Peers
+			p.IsOneHop = r.Entry.IsOneHop
 			p.Run = r.Entry.Run
 			p.Synced = r.Entry.Synced
 			p.Outdated = r.Entry.Outdated

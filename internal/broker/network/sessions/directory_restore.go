@@ -20,7 +20,7 @@ import (
 // adoption. So the store must lack a connect time that the broker has reported to be on disk.
 
 func (d *directory) firstMark() *listMark {
-	m := &listMark{Begins: true, Relays: d.relays}
+	m := &listMark{Begins: true, Relays: d.relays, Peers: d.toldPeers}
 	if !d.t.outlivesBrokers() {
 		return m
 	}

@@ -43,9 +43,13 @@ type sessionMessage struct {
 	List  *listMark `json:"list,omitempty"`
 	// Synced tells a neighbour the highest connect time that is on the sender's disk.
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
-	// Copy asks a namesake for its backlog, and Copied ends that copy (subscriber_copy.go).
-	Copy   *copyRequest `json:"copy,omitempty"`
-	Copied *copyEnd     `json:"copied,omitempty"`
+	// Copy asks a namesake for its backlog. CopiedSoFar says that only late messages may follow, and
+	// Copied ends that copy (subscriber_copy.go).
+	Copy        *copyRequest `json:"copy,omitempty"`
+	CopiedSoFar *copyEnd     `json:"copiedSoFar,omitempty"`
+	Copied      *copyEnd     `json:"copied,omitempty"`
+	// DistantUse tells a spoke of the namesakes that its claims do not reach (subscriber_distant.go).
+	DistantUse *distantUse `json:"distantUse,omitempty"`
 }
 
 // earlyState returns Kept or Yield, or nil if neither is set.

@@ -147,6 +147,7 @@ func (s *subscriber) acceptLate(st *sessionState) {
 	}
 	s.used = s.t.rt.Mono()
 	s.header.Failover.merge(st.Failover)
+	s.shareIfDistant(st, s.header.ConnectTime)
 	s.noteForgotten(st)
 	s.applyStates(st)
 	sources := len(s.header.Sources)
@@ -186,6 +187,10 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.used = s.t.rt.Mono()
 	if cl.Namesake != nil {
 		s.namesakes.answers = cl.namesakes
+		s.namesakes.hasHeardOfDistant = cl.hasHeardOfDistant
+		if cl.isUnanswered {
+			s.namesakes.unanswered = cl
+		}
 		s.namesakes.mayBeUnheard = cl.hasAbsentNamesake && s.mayHaveMissedClaims() && s.continuesFor(cl)
 		if s.renewRecord(cl) { // the earlier brokers must learn the new login
 			defer func() { s.t.network.Flood(s.claim(), nil) }()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
@@ -15,8 +16,9 @@ import (
 )
 
 // A new subscription asks each older namesake that has no consumer for a copy of its backlog. It
-// asks again at each claim of that namesake, until it has stored that the copy is complete. The
-// older subscription keeps its messages, so the copies have the redelivered flag.
+// asks again at each claim of that namesake, until it has stored that the copy is complete
+// (subscriber_copy_request.go). The older subscription keeps its messages, so the copies have the
+// redelivered flag.
 //
 // Only messages from before the original subscription's broker heard of the new subscription are
 // copied. Later messages reach the new subscription directly. A message that must be copied may
@@ -42,6 +44,9 @@ type copyRequest struct {
 	To    successor           `json:"to"`
 	// Peers, if a TTL applies, are the brokers whose messages reach the new subscription in one hop.
 	Peers []message.BrokerID `json:"peers,omitempty"`
+	// Arrived has the messages that the copy leaves out (audit.Succession.Arrived). A request with
+	// Arrived is answered with CopiedSoFar.
+	Arrived [][2][]byte `json:"arrived,omitempty"`
 }
 
 // backlogCopy is the state of the copy for one newer namesake.
@@ -55,7 +60,9 @@ type backlogCopy struct {
 	isNeedless bool
 
 	request *copyRequest // nil unless the copy is running
-	from    *dest.Durable
+	// hasCaughtUp means that the first round for the request has ended.
+	hasCaughtUp bool
+	from        *dest.Durable
 	// into is the namesake's durable subscription, which has confirmed the messages before position.
 	into     store.DestID
 	position roaming.CopyPosition
@@ -67,53 +74,7 @@ type backlogCopy struct {
 	retry    time.Duration // the pause after the next failure
 }
 
-func (r *failoverRecord) noteCopied(began roaming.ConnectTime) (isNew bool) {
-	isNew = began < r.Began && !slices.Contains(r.Copied, began)
-	if isNew {
-		r.Copied = append(slices.Clip(r.Copied), began)
-		r.Copied = r.Copied[max(0, len(r.Copied)-maxNamesakes):]
-	}
-	return isNew
-}
-
-// askForCopy asks a namesake for its backlog, if that is older and has not been copied.
-func (s *subscriber) askForCopy(c *heardClaim) {
-	t, r, d := s.t, s.header.Failover, s.durable(s.durableKey.Name)
-	began := c.Namesake.Began
-	if d == nil || r.Began.Since(began) <= 0 || slices.Contains(r.Copied, began) {
-		return
-	}
-	s.beginSuccession(d, jmsFilter)
-	s.endSuccessionLater(d)
-	d.TakeEarlierMessages()
-	request := &copyRequest{Began: r.Began, To: successor{ID: d.Dest.ID, Key: d.Successor.Key}}
-	if c.from.HasTTL() {
-		for _, p := range t.network.Directory().Peers(network.PeerLinked, network.PeerAway) {
-			request.Peers = append(request.Peers, p.ID)
-		}
-	}
-	r.CopiedUntil = t.rt.Wall() + copyMargin.Milliseconds()
-	s.save()
-	t.send(c.from, sessionMessage{ClientID: c.ClientID, Login: c.Login, Copy: request})
-}
-
-// endSuccessionLater frees the memory with which d detects duplicate copies, once no copy has come
-// for a while. A later one is refused, and is asked for again.
-func (s *subscriber) endSuccessionLater(d *dest.Durable) {
-	succession, offered := d.Successor, d.Successor.Offered
-	loop.Stop(&s.namesakes.copyEnd)
-	s.namesakes.copyEnd = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
-		switch {
-		case d.Successor != succession, s.arrival != nil: // a move is in charge of it
-		case succession.Offered != offered:
-			s.endSuccessionLater(d)
-		default:
-			d.Successor = nil
-		}
-	})
-}
-
-// onCopyMessage handles a session message with Copy or Copied.
+// onCopyMessage handles a session message with Copy, CopiedSoFar or Copied.
 func (t *Subscribers) onCopyMessage(m *sessionMessage, from roaming.Route) {
 	s := asSubscriber(t.byClientID[m.ClientID])
 	if s == nil || s.header.Failover == nil || s.header.left() || t.rt.Stopping() ||
@@ -125,6 +86,9 @@ func (t *Subscribers) onCopyMessage(m *sessionMessage, from roaming.Route) {
 		if m.Copied.For == r.Began && r.noteCopied(m.Copied.Began) {
 			s.save()
 		}
+		s.endTurn(m.Copied.Began)
+	case m.CopiedSoFar != nil:
+		s.endTurn(m.CopiedSoFar.Began)
 	// The requester has learned the login from a matching claim.
 	case m.Login == s.header.Login:
 		s.copyFor(m.Copy.Began, from).onRequest(m.Copy, from)
@@ -184,10 +148,14 @@ func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
 	s := c.s
 	c.to = from
 	if c.request != nil && c.request.To == request.To {
-		return // the copy is running
+		if c.hasCaughtUp { // else the running round will end the turn
+			c.endTurn()
+		}
+		return
 	}
 	c.stop()
 	c.request = request
+	c.hasCaughtUp = false
 	if d := s.durable(s.durableKey.Name); d != c.from || request.To.ID != c.into {
 		c.from = d
 		c.into = request.To.ID
@@ -197,8 +165,9 @@ func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
 		c.finish()
 		return
 	}
+	arrived := audit.ArrivedDigest(request.Arrived)
 	wanted := func(m *message.Message) bool {
-		isWanted := c.isOldEnough(m) && request.isInReach(m, from)
+		isWanted := c.isOldEnough(m) && request.isInReach(m, from) && !arrived.Has(m)
 		c.hasSent = c.hasSent || isWanted
 		return isWanted
 	}
@@ -240,6 +209,10 @@ func (c *backlogCopy) round() {
 		if err == nil && (c.hasSent || mayGetMore) {
 			c.storeProgress()
 		}
+		if !c.hasCaughtUp {
+			c.hasCaughtUp = true
+			c.endTurn()
+		}
 		switch {
 		case errors.Is(err, roaming.ErrNoCarrier): // the claims are repeated when another link opens
 			c.stop()
@@ -256,10 +229,19 @@ func (c *backlogCopy) round() {
 	})
 }
 
+// endTurn lets the new subscription ask its next namesake.
+func (c *backlogCopy) endTurn() {
+	if c.request.Arrived != nil {
+		c.s.send(c.to, sessionMessage{CopiedSoFar: c.end()})
+	}
+}
+
+func (c *backlogCopy) end() *copyEnd {
+	return &copyEnd{Began: c.s.header.Failover.Began, For: c.request.Began}
+}
+
 func (c *backlogCopy) finish() {
-	s := c.s
-	s.send(c.to, sessionMessage{Copied: &copyEnd{Began: s.header.Failover.Began,
-		For: c.request.Began}})
+	c.s.send(c.to, sessionMessage{Copied: c.end()})
 	c.stop()
 	c.forgetProgress()
 }

@@ -39,6 +39,11 @@ type namesakes struct {
 	late lateQuery
 	// metBy is the Number of the connection for which the answers were last evaluated.
 	metBy uint64
+	// unanswered is the claim with which the subscription has begun, until its echo is complete.
+	unanswered *claim
+	// hasHeardOfDistant means that a hub has reported a distant namesake since the latest claim.
+	hasHeardOfDistant bool
+	turns             copyTurns
 	// copyEnd ends the detection of duplicate copies.
 	copyEnd loop.Timer
 }
@@ -97,7 +102,7 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 	}
 	if c.Namesake.Began > r.Began {
 		s.copyFor(c.Namesake.Began, c.from).to = c.from
-	} else if c.State == roaming.Offline {
+	} else if c.State == roaming.Offline && c.Ending == nil { // else a copy is asking for late messages
 		s.askForCopy(c)
 	}
 }
@@ -122,11 +127,36 @@ func (s *subscriber) shareUntil(t roaming.ConnectTime) {
 
 // markShared makes the session's durable subscriptions flag the messages up to SharedUntil.
 func (s *subscriber) markShared() {
-	if r := s.header.Failover; r != nil {
-		for _, d := range s.allDurables() {
-			d.MarkSharedUntil(r.SharedUntil)
-		}
+	r := s.header.Failover
+	if r == nil {
+		return
 	}
+	var began int64
+	if cl := s.namesakes.unanswered; cl != nil {
+		began = s.t.network.WallTimeOf(cl.ConnectTime)
+	}
+	for _, d := range s.allDurables() {
+		d.MarkSharedUntil(r.SharedUntil)
+		d.MarkSentBefore(began)
+	}
+}
+
+// floodWithoutWaiting sends the claim of a command that does not wait for the answers. s may be
+// nil. On a link, a message that the client has consumed from a namesake may be ahead of that
+// namesake's answer. So a new subscription flags older messages until all answers have come.
+func (t *Subscribers) floodWithoutWaiting(cl *claim, s *subscriber) {
+	isNew := cl.wanted != nil && (s == nil || !s.continuesFor(cl))
+	if !isNew || cl.IsOfSeparateSite {
+		t.network.Flood(cl.Claim, nil)
+		return
+	}
+	cl.isUnanswered = t.network.Flood(cl.Claim, func(incomplete bool) {
+		s := asSubscriber(t.byClientID[cl.ClientID])
+		if !incomplete && s != nil && s.namesakes.unanswered == cl {
+			s.namesakes.unanswered = nil
+			s.markShared()
+		}
+	})
 }
 
 // meetNamesakes is called when a consumer has opened, before it gets a message.
@@ -142,11 +172,15 @@ func (s *subscriber) meetNamesakes() {
 			return !slices.ContainsFunc(answers, isFromIt)
 		}
 		// Nobody can say when a namesake was last used that is out of reach, or has been deleted.
-		isUnknown := n.mayBeUnheard || slices.ContainsFunc(r.UsedSince, isSilent)
+		isHubSilent := r.HasDistantNamesake && !n.hasHeardOfDistant
+		isUnknown := n.mayBeUnheard || isHubSilent || slices.ContainsFunc(r.UsedSince, isSilent)
 		if isUnknown && !s.t.rt.SeparateSites {
 			s.shareUntil(h.ConnectTime)
 		}
 		r.UsedSince = nil
+		r.HasDistantNamesake = n.hasHeardOfDistant
+	} else {
+		s.reportUse()
 	}
 	for _, c := range answers {
 		s.noteNamesake(&c)
@@ -170,6 +204,7 @@ func (s *subscriber) leaveNamesakes() {
 		s.save()
 	}
 	s.offerCopies()
+	s.reportUse()
 }
 
 // restoreNamesakes is called after a restart.

@@ -26,6 +26,8 @@ type failoverRecord struct {
 	HasArrived bool `json:"arrived,omitempty"`
 	// HasNamesake means that another broker has a matching subscription with a different login.
 	HasNamesake bool `json:"hasNamesake,omitempty"`
+	// HasDistantNamesake means that a hub has reported a namesake that claims do not reach.
+	HasDistantNamesake bool `json:"hasDistant,omitempty"`
 	// HasTwin is written with HasNamesake, for a rollback. Only with it does 0.10.0 keep a failover
 	// client from taking another client's subscription away.
 	HasTwin bool `json:"hasTwin,omitempty"`
@@ -195,10 +197,11 @@ func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 		// The client may have been on that peer meanwhile, and have had what the peer will bring.
 		s.forgotten = s.t.rt.Wall()
 	}
+	h.Failover = r
 	for _, st := range cl.states {
 		r.merge(st.Failover)
+		s.shareIfDistant(st, cl.ConnectTime)
 	}
-	h.Failover = r
 	s.isOnlyCopy = !cl.conn.Info.FailoverReconnect && !h.Unsettled && !h.left()
 	if s.isOnlyCopy {
 		cl.incomplete = false // a broker that has not answered has no copy with this login
@@ -249,6 +252,7 @@ func (t *Subscribers) sortClaim(c *roaming.Claim, from roaming.Route, answered f
 		t.network.Answer(from, roaming.Claim{ClientID: c.ClientID, State: roaming.Offline,
 			Namesake: &roaming.Namesake{Topic: c.Namesake.Topic, IsAbsent: true}})
 	}
+	t.directory.noteUse(c, from)
 	t.followLogin(c, from)
 	if cl != nil && cl.Login != c.Login {
 		cl.namesakes = append(cl.namesakes, heardClaim{*c, from})

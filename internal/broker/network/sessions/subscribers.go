@@ -98,8 +98,12 @@ func (t *Subscribers) OnSessionMessage(text []byte, from roaming.Route) (valid b
 	if !t.isValid(m) {
 		return false
 	}
-	if m.Copy != nil || m.Copied != nil {
+	if m.Copy != nil || m.CopiedSoFar != nil || m.Copied != nil {
 		t.onCopyMessage(m, from)
+		return true
+	}
+	if m.DistantUse != nil {
+		t.onDistantUse(m.ClientID, m.DistantUse, from)
 		return true
 	}
 	if m.State != nil && !t.maySendState(m, from) {
@@ -210,6 +214,8 @@ func (t *Subscribers) adoptDurable(d *dest.Durable) *session {
 	s.header.Login = t.loginFor(sub)
 	if t.needsProof() {
 		asSubscriber(s).recordExisting(d)
+	} else {
+		s.header.WasSeparate = true // for example on ActiveMQ, from whose store it was imported
 	}
 	s.set(sub)
 	return s
@@ -267,7 +273,7 @@ func (t *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	cl.ConnectTime = t.network.NextConnectTime(cl.beaten)
 	t.claims[id] = cl
 	if t.needsProof() && !cl.needsAnswers(s) {
-		t.network.Flood(cl.Claim, nil)
+		t.floodWithoutWaiting(cl, s)
 		_ = t.open(cl) // only a session state causes an error, and the claim has none
 		return false
 	}
