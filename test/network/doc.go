@@ -62,7 +62,8 @@
 //	reconfigure a [live|later] …
 //	    Restarts a broker with new settings, written as for broker; its connectors stay. With
 //	    live, the broker keeps running and reloads its policies, virtual destinations and
-//	    destination list. With later, the settings apply from its next start on.
+//	    destination list. With later, the settings apply from its next start on. Without the option
+//	    activemq, a broker that has imitated ActiveMQ is migrated with its store.
 //	unlink a
 //	    Removes a's connectors from its next start on; link adds new ones.
 //	grant b net:w:SECRET.>

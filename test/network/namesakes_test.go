@@ -137,7 +137,7 @@ func TestARestartedSubscriberGetsTheMessagesThatWereStillOnTheirWay(t *testing.T
 // The spoke has no subscription of that client id, so it gets no other claim of the subscriber.
 func TestACopyBetweenTwoHubsWaitsForEverySpokeOfBoth(t *testing.T) {
 	t.Parallel()
-	for _, move := range []string{"close C; sub new topic://T as C durable=s", "failover C new"} {
+	for _, move := range []string{"close C\nsub new topic://T as C durable=s", "failover C new"} {
 		var s story
 		s.add("broker old; broker new; link old=new ttl=1")
 		for i := range network.HubLinks + 1 {
