@@ -79,9 +79,9 @@ func (e *estate) run() *estate {
 		steps = append(steps, e.restart, e.restartDuringCopy, e.switchPeer, e.rebuildPeer)
 	}
 	// A subscription that has moved is forwarded for ten minutes, and its history lasts for twenty.
-	// Simulating that time costs as much as all steps, so only some runs have such a pause.
-	const length = 14
-	pauseAt := e.random.IntN(4 * length)
+	// Simulating that time costs more than all steps, so only some runs have such a pause.
+	const length = 8
+	pauseAt := e.random.IntN(16 * length)
 	for i := range length {
 		steps[e.random.IntN(len(steps))]()
 		if i == pauseAt {
@@ -195,7 +195,7 @@ func (e *estate) migrate() {
 	for _, name := range append(slices.Clone(e.brokers), "z") {
 		e.do("reconfigure %s%s; run 10s", name, e.brokerOptions())
 	}
-	e.do("run 1m")
+	e.do("run 20s")
 }
 
 // tills returns the brokers that have a till.
@@ -327,12 +327,21 @@ func (e *estate) restartBroker(at string) {
 	if e.random.IntN(2) == 0 {
 		e.do("crash %s; run 5s; start %[1]s; run 10s", at)
 	} else {
-		e.do("stop %s for=5s; run 1m", at)
+		e.stop(at)
+		e.do("run 5s; start %s; run 10s", at)
 	}
 	e.lastOutage = e.now()
 	if e.steadyAt == at {
 		e.moveSteady()
 		e.do("run 4s")
+	}
+}
+
+// stop stops a broker cleanly, which takes longer while a slow link has messages.
+func (e *estate) stop(at string) {
+	e.do("stop %s; run 2s", at)
+	for !strings.HasSuffix(e.do("state %s WORK", at), " is down\n") {
+		e.do("run 5s")
 	}
 }
 
@@ -360,7 +369,7 @@ func (e *estate) switchPeer() {
 	if e.isPeerAway {
 		e.do("start z; run 10s")
 	} else {
-		e.do("stop z; run 1m")
+		e.stop("z")
 	}
 	e.isPeerAway = !e.isPeerAway
 	e.lastOutage = e.now()
@@ -375,11 +384,11 @@ func (e *estate) rebuildPeer() {
 		e.do("cut %s noticed=20s", link)
 	}
 	e.send("a", "WORK", 5, "worker")
-	e.do("run 1s; crash z; run %s", e.pick("1s", "1m"))
+	e.do("run 1s; crash z; run %s", e.pick("1s", "30s"))
 	for _, link := range e.peerLinks {
 		e.do("heal %s", link)
 	}
-	e.do("start z empty; run 1m")
+	e.do("start z empty; run 30s")
 	e.lastOutage = e.now()
 }
 
@@ -393,5 +402,5 @@ func (e *estate) heal() {
 			e.startTill(at)
 		}
 	}
-	e.do("run 2m")
+	e.do("run 40s")
 }
