@@ -173,6 +173,18 @@ step("a machine shows the messages that it has now, and not its last peak", asyn
   await see(row(page, "mq1").locator('[data-label="Messages"]'), new RegExp(`^${before}$`));
 });
 
+step("a subscription that was left behind is compared, and deleted", async (page) => {
+  await visit(page, "durables");
+  const card = page.getByLabel("Subscriptions on several brokers");
+  await press(card, "Compare them");
+  await see(card, "mq2", "mq3");
+  await press(card, "Delete here");
+  await see(page.getByRole("dialog"), "Delete subscription all of till on mq2?", /another site/);
+  await press(page.getByRole("dialog"), "Delete subscription");
+  await see(card, "No subscription exists on several brokers");
+  assert.equal((await api(page, "at/mq3/durables?search=till")).total, 1);
+});
+
 exactSteps("on a mesh", setting.console, "mq2");
 
 step("a broker that is gone is named in lists, searches and actions", async (page) => {

@@ -210,6 +210,16 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		HasMQTTSessions: b.mqtt.HasSessions, TransactionsOf: b.transactionsOf}
 }
 
+// DurableUse returns a durable subscription with its use. The error is of kind NotFound.
+func (b *Broker) DurableUse(clientID, name string) (*dest.Durable, dest.Use, error) {
+	d := b.dests.FindDurable(clientID, name)
+	if d == nil {
+		return nil, dest.Use{}, message.Errorf(message.NotFound, "broker %s has no durable"+
+			" subscription %s of client %s", b.rt.Name, name, clientID)
+	}
+	return d, d.Use(b.subscribers.DescribeUse, b.mqtt.DescribeUse), nil
+}
+
 func (b *Broker) transactionsOf(c *conn.Conn) txn.Use {
 	if x := b.connections[c]; x != nil {
 		return x.transactions.Use()

@@ -59,6 +59,12 @@ func TestAnOperatorManagesAMeshThroughOneAddress(t *testing.T) {
 			must.OK(t, p.Send(t.Context(), client.NewText("late"), client.TTL(time.Millisecond)))
 		}
 	}
+	// A subscriber has left a subscription on mq2, and has then used mq3.
+	for _, b := range mesh[1:3] {
+		app := connect(t, b, "till")
+		must.Get(app.session.Consumer(t.Context(), client.Topic("prices"), client.WithDurable("all")))(t)
+		must.OK(t, app.conn.Close(t.Context()))
+	}
 	runSteps(t, "mesh.js",
 		map[string]string{"console": console, "lastPid": strconv.Itoa(mesh[len(mesh)-1].PID())})
 }

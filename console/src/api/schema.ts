@@ -37,6 +37,10 @@ export interface Queries {
     request: { Accept?: string; anywhere?: boolean; consumed?: boolean; cutoff?: string; cutoffs?: string[]; entry?: string[]; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; local?: boolean; maxSequence?: number; maxSequences?: string[]; origin?: string; queue: string; selector?: string; };
     response: AllSearchResult;
   };
+  "all/namesakes": {
+    request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
+    response: AllNamesakePage;
+  };
   "all/producers": {
     request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
     response: AllPageProducer;
@@ -76,6 +80,10 @@ export interface Queries {
   "durables": {
     request: { descending?: boolean; destination?: string; limit?: number; offset?: number; search?: string; sort?: string; };
     response: PageSubscription;
+  };
+  "durables/use": {
+    request: { clientId: string; name: string; };
+    response: DurableUse;
   };
   "events": {
     request: { after?: number; };
@@ -176,6 +184,10 @@ export interface Changes {
     request: Named;
     response: AllChanged;
   };
+  "all/durables/delete": {
+    request: AllNamesakeRemoval;
+    response: AllRemovedNamesakes;
+  };
   "all/jobs/delete": {
     request: Identified;
     response: AllChanged;
@@ -219,6 +231,10 @@ export interface Changes {
   "destinations/resume": {
     request: Named;
     response: Done;
+  };
+  "durables/compare": {
+    request: DurableComparison;
+    response: DurableCompared;
   };
   "durables/delete": {
     request: DurableKey;
@@ -568,6 +584,39 @@ export interface AllNames {
   names: string[];
 }
 
+export interface AllNamesake {
+  broker: string;
+  clientId: string;
+  connected: boolean;
+  destination: string;
+  lastUsed: boolean;
+  name: string;
+  refusal?: string;
+  removed?: Removed;
+  size: number;
+  unconsumed: number;
+  unknown: number;
+  unusedAtLeast?: boolean;
+  unusedMs: number;
+}
+
+export interface AllNamesakePage {
+  complete: boolean;
+  crossed?: number;
+  items: AllNamesake[];
+  linked?: string[];
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllNamesakeRemoval {
+  brokers: string[];
+  clientId: string;
+  dryRun?: boolean;
+  force?: boolean;
+  name: string;
+}
+
 export interface AllOneDestination {
   complete: boolean;
   crossed?: number;
@@ -675,6 +724,14 @@ export interface AllRemoved {
   inDoubt: number;
   linked?: string[];
   remark?: string;
+  unanswered: Unanswered[];
+}
+
+export interface AllRemovedNamesakes {
+  brokers: AllNamesake[];
+  complete: boolean;
+  crossed?: number;
+  linked?: string[];
   unanswered: Unanswered[];
 }
 
@@ -847,6 +904,11 @@ export interface Connection {
 export interface Connector {
   address: string;
   name: string;
+}
+
+export interface Consumed {
+  forgottenMs?: number;
+  hashes?: string;
 }
 
 export interface Consumer {
@@ -1038,9 +1100,34 @@ export interface DiskFault {
 export interface Done {
 }
 
+export interface DurableCompared {
+  refusal?: string;
+  removed?: Removed;
+  unconsumed: number;
+  unknown: number;
+}
+
+export interface DurableComparison {
+  clientId: string;
+  cutoff: string;
+  name: string;
+  namesakes?: Consumed[];
+  remove?: boolean;
+}
+
 export interface DurableKey {
   clientId: string;
   name: string;
+}
+
+export interface DurableUse {
+  connected: boolean;
+  consumed: Consumed;
+  cutoff: string;
+  destination: string;
+  size: number;
+  unusedAtLeast?: boolean;
+  unusedMs: number;
 }
 
 export interface ErrorDetail {

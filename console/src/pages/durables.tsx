@@ -2,6 +2,7 @@
 
 import { post } from "../api/client";
 import { type Placed, useList } from "../api/lists";
+import { hasPeers } from "../api/live";
 import type { Subscription } from "../api/schema";
 import { duration, plural } from "../format";
 import { href, param } from "../route";
@@ -13,6 +14,7 @@ import { ReasonCode } from "../ui/reasons";
 import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
 import { Elsewhere, Incomplete, ViewSelect, withBroker } from "../ui/view";
 import { onBrokers, remote, view } from "../view";
+import { Namesakes } from "./namesakes";
 
 function askToDelete({ clientId, name, size, broker: holder }: Placed<Subscription>) {
   const broker = remote(holder ?? view.value);
@@ -118,6 +120,7 @@ export function DurablesPage() {
           empty={<Empty icon="bookmark" title="No durable subscribers" />}
         />
       </Card>
+      {hasPeers.value && <Namesakes />}
     </>
   );
 }

@@ -3,6 +3,7 @@ package audit
 import (
 	"encoding/binary"
 	"maps"
+	"math/bits"
 	"slices"
 
 	"hopwire/internal/domain/message"
@@ -70,6 +71,16 @@ func (s *Digest) Rotate() { s.young, s.old = nil, s.young }
 
 // Runs returns the size of the set.
 func (s *Digest) Runs() int { return len(s.young) + len(s.old) }
+
+// Len returns the number of messages in the set. One that both generations have counts twice.
+func (s *Digest) Len() (n int) {
+	for _, runs := range [...]map[uint64]uint64{s.old, s.young} {
+		for _, run := range runs {
+			n += bits.OnesCount64(run)
+		}
+	}
+	return n
+}
 
 // Has reports whether a message is in the set.
 func (s *Digest) Has(m *message.Message) bool { return s.HasID(&m.ID, m.Destination.Name) }

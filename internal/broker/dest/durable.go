@@ -73,6 +73,8 @@ type Durable struct {
 	gap      historyGap    // see durable_gap.go
 	spares   spares        // see durable_spare.go
 	renamed  bool
+	// wasAttached means that it has had a consumer since the broker started.
+	wasAttached bool
 
 	takesEarlier bool // see TakeEarlierMessages
 
@@ -216,6 +218,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.SetPermissions(perms)
 	}
 	s.Consumer, s.Since = c, r.rt.Mono()
+	s.wasAttached = true
 	s.OnlyUseAt = 0
 	if isNew && c.Conn().Remote.Protocol != conn.MQTT {
 		s.OnlyUseAt = s.Since

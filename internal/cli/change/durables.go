@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/target"
 	"hopwire/internal/domain/message"
@@ -67,6 +68,10 @@ type RemoveDurable struct {
 	oneDurable
 	command.ForceFlag
 	Offline bool `help:"Delete all offline subscriptions with this name. Give a topic for clientID."`
+
+	AllBrokers bool     `help:"@removeNamesakes"`
+	On         []string `placeholder:"BROKER" help:"With --all-brokers, delete it on these brokers."`
+	DryRun     bool     `help:"Only say what would be deleted."`
 }
 
 // removeOffline deletes a topic's subscriptions of one name that have no subscriber.
@@ -93,7 +98,7 @@ func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) e
 	if err != nil {
 		return err
 	}
-	if err := c.Confirm(ctx, s, "delete the "+what+" on "+text); err != nil {
+	if goesOn, err := c.confirm(ctx, s, "delete the "+what+" on "+text); !goesOn {
 		return err
 	}
 	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {
@@ -111,16 +116,34 @@ func (c *RemoveDurable) removeOffline(ctx context.Context, s *command.Streams) e
 	})
 }
 
+// confirm asks the operator, or prints the action of a dry run.
+func (c *RemoveDurable) confirm(ctx context.Context, s *command.Streams, action string,
+) (goesOn bool, err error) {
+	if c.DryRun {
+		terminal.Fprintln(s.Out, "would "+action)
+		return false, nil
+	}
+	err = c.Confirm(ctx, s, action)
+	return err == nil, err
+}
+
 // Run deletes a durable subscription.
 func (c *RemoveDurable) Run(ctx context.Context, s *command.Streams) error {
-	if c.Offline {
+	switch {
+	case c.AllBrokers && c.Offline:
+		return command.UsageError("--offline acts on the selected brokers; leave out --all-brokers")
+	case c.AllBrokers:
+		return c.removeInNetwork(ctx, s)
+	case len(c.On) > 0:
+		return command.UsageError("--on needs --all-brokers; without that, use --broker")
+	case c.Offline:
 		return c.removeOffline(ctx, s)
 	}
 	brokers, text, err := c.find(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.Confirm(ctx, s, "delete "+c.what()+" on "+text); err != nil {
+	if goesOn, err := c.confirm(ctx, s, "delete "+c.what()+" on "+text); !goesOn {
 		return err
 	}
 	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *target.Broker) (string, error) {

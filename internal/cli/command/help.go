@@ -101,7 +101,10 @@ var flagHelp = map[string]string{
 	"property": "Set a property, or JMSCorrelationID, JMSType or JMSReplyTo. For a number, write" +
 		" NAME:int=5; the other types are long, double and boolean. Repeatable.",
 
-	"listKind": "queues, topics, durables, connections, consumers, producers or jobs.",
+	"removeNamesakes": "Compare it with the subscriptions of that name on all brokers, and refuse if" +
+		" that could lose a message. --force then deletes it anyway.",
+	"listKind": "queues, topics, durables, connections, consumers, producers or jobs; or" +
+		" namesakes, the durable subscriptions that exist on several brokers.",
 	"listSort": "Sort by name, messages, in, out, oldest or stored; connections also by protocol," +
 		" sent or delivered. The largest come first.",
 	"listDest": "Only those that use this queue or topic://NAME. Wildcards are allowed.",

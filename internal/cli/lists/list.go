@@ -80,7 +80,7 @@ func (c *List) order() (key operate.SortKey, descending bool, err error) {
 // Run prints one table for each selected broker, or one for the network.
 func (c *List) Run(ctx context.Context, s *command.Streams) error {
 	namesNoKind := c.Destination != "" && !strings.Contains(c.Destination, "/")
-	if c.Kind == "topics" && namesNoKind {
+	if (c.Kind == "topics" || c.Kind == "namesakes") && namesNoKind {
 		c.Destination = "topic://" + c.Destination
 	}
 	if c.Destination != "" {
@@ -98,11 +98,13 @@ func (c *List) Run(ctx context.Context, s *command.Streams) error {
 	_, isKnown := countsElsewhere[c.Kind]
 	_, isSingular := countsElsewhere[c.Kind+"s"]
 	switch {
-	case isSingular:
+	case c.Kind == "namesakes":
+		return c.listNamesakes(ctx, s.Out)
+	case isSingular || c.Kind == "namesake":
 		return command.UsageError("list takes the plural; use hopwire list " + c.Kind + "s")
 	case !isKnown:
-		return command.UsageError("list takes queues, topics, durables, connections, consumers," +
-			" producers or jobs; use hopwire status to list the running brokers")
+		return command.UsageError("list takes queues, topics, durables, namesakes, connections," +
+			" consumers, producers or jobs; use hopwire status to list the running brokers")
 	case c.Client != "" && (c.Kind == "queues" || c.Kind == "topics"):
 		return command.UsageError(c.Kind + " belong to no client; use hopwire list consumers --client")
 	case c.Client != "" && c.Kind == "jobs":

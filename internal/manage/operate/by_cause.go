@@ -384,6 +384,11 @@ func (m *MergedFinding) blameAbsent(g *causeGroup) {
 var networkVerbs = []string{"retry", "purge", "resume", "pause", "move", "delete", "dead-letters",
 	"disconnect"}
 
+func isOfOneDurable(command string) bool {
+	arguments, isRemoval := strings.CutPrefix(command, "hopwire remove-durable ")
+	return isRemoval && !strings.HasPrefix(arguments, "--offline")
+}
+
 // SelectBrokers adds the flags for some brokers to the commands of a fix, and returns both.
 func SelectBrokers(fix string, commands, brokers []string) (string, []string) {
 	var selected, replacements []string
@@ -394,6 +399,8 @@ func SelectBrokers(fix string, commands, brokers []string) (string, []string) {
 		}
 		if len(brokers) > 1 && slices.Contains(networkVerbs, words[1]) {
 			words[1] += " --all-brokers"
+		} else if len(brokers) > 1 && isOfOneDurable(command) {
+			words[1] += " --all-brokers --on " + advice.Argument(strings.Join(brokers, ","))
 		} else {
 			for _, name := range brokers {
 				words[1] += " --broker " + advice.Argument(name)

@@ -37,6 +37,7 @@ type Operations interface {
 	Membership
 	Access
 	MBeans
+	Namesakes
 	// Backup writes a backup of the store as it is now; see package backup.
 	Backup(ctx context.Context, w io.Writer) error
 	// Clients lists the connections, consumers and producers.

@@ -116,6 +116,12 @@ func (s *service) addAllLists() {
 			parameters := url.Values{"destination": {q.Destination}}
 			return n.Durables(ctx, q.listQuery(parameters, q.Sort, q.Descending))
 		})
+	queryAll(s, route{"/all/namesakes", "listAllNamesakes",
+		"The durable subscriptions that exist on several brokers; this reads their messages"},
+		func(ctx context.Context, n network, q *ClientsQuery) (*allbrokers.NamesakePage, error) {
+			parameters := url.Values{"destination": {q.Destination}}
+			return n.Namesakes(ctx, q.ClientID, q.listQuery(parameters, "", false))
+		})
 	queryAll(s, route{"/all/jobs", "listAllJobs",
 		"The first 10,000 scheduled messages of each broker"},
 		func(ctx context.Context, n network, q *destinationQuery,
@@ -143,6 +149,12 @@ func (s *service) addAllChanges() {
 	changeAll(s, route{"/all/destinations/resume", "resumeAllQueue", "Resume a queue on all brokers"},
 		func(ctx context.Context, n network, d Named) (*changed, error) {
 			return n.Pause(ctx, d.Name, false)
+		})
+	changeAll(s, route{"/all/durables/delete", "deleteAllDurable",
+		"Delete a durable subscription on some brokers, if its namesakes have consumed its messages"},
+		func(ctx context.Context, n network, r allbrokers.NamesakeRemoval,
+		) (*allbrokers.RemovedNamesakes, error) {
+			return n.RemoveNamesakes(ctx, r)
 		})
 	changeAll(s, route{"/all/jobs/delete", "deleteAllJob",
 		"Delete a scheduled message on whichever broker has it"},

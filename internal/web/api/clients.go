@@ -94,6 +94,11 @@ type DurableKey struct {
 	Name     string `json:"name" maxLength:"65535"`
 }
 
+type durableQuery struct {
+	ClientID string `query:"clientId" required:"true" maxLength:"65535"`
+	Name     string `query:"name" required:"true" maxLength:"65535"`
+}
+
 // Decision is the outcome of a prepared transaction.
 type Decision struct {
 	Identified

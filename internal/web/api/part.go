@@ -34,6 +34,17 @@ func (s *service) addPart() {
 		func(ctx context.Context, ops operations, n allbrokers.Names) (*operate.DestinationPage, error) {
 			return ops.Describe(ctx, n.Names)
 		})
+	query(s, route{allbrokers.UsePath, "getDurableUse",
+		"When a durable subscription was last used, and hashes of what it has delivered"},
+		func(ctx context.Context, ops operations, q *durableQuery) (*operate.DurableUse, error) {
+			return ops.DurableUse(ctx, q.ClientID, q.Name)
+		})
+	change(s, route{allbrokers.ComparePath, "compareDurable",
+		"Count a subscription's messages that its namesakes have not consumed; only remove changes it"},
+		func(ctx context.Context, ops operations, c operate.DurableComparison,
+		) (*operate.DurableCompared, error) {
+			return ops.CompareDurable(ctx, c)
+		})
 }
 
 // checkAddressee refuses a request that another broker has meant for a third one. It reports
