@@ -400,7 +400,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	if c.fetch != nil {
 		c.fetch.noteTaken(m)
 	}
-	c.countInSlowStart()
+	c.countInSlowStart(d, m)
 	d.CountDispatched()
 	// Advertising a group costs every peer a command, so it needs a setting.
 	if m.GroupID != "" && d.LeasesGroups() && !d.LeasesGroupsByDefault() {

@@ -52,6 +52,7 @@ type habit struct {
 	closedAt  time.Duration
 	expected  *Consumer // the consumer that closed last, while a replacement is expected
 	gapEndsAt time.Duration
+	groupGaps []groupGap // oldest first
 }
 
 // slowStart is the state of a consumer's slow start.
@@ -67,6 +68,7 @@ type slowStart struct {
 	began       time.Duration
 	awaitsFirst bool
 	firstAt     time.Duration
+	firstGroup  string // the JMSXGroupID of the first message
 	finished    int
 	// found counts the messages beyond the allowance that the consumer has found on its own broker.
 	found int64
@@ -145,10 +147,12 @@ func (c *Consumer) awaitsAllowance() bool {
 		c.dispatched >= c.slowStart.allowance(c.m.rt.Mono())
 }
 
-func (c *Consumer) countInSlowStart() {
+func (c *Consumer) countInSlowStart(d *dest.Destination, m *message.Message) {
 	t, now := &c.slowStart, c.m.rt.Mono()
 	if c.dispatched == 1 {
 		t.firstAt = now
+		t.firstGroup = m.GroupID
+		c.m.endGroupGap(d, m.GroupID)
 		if !t.awaitsFirst && t.isOn(now) {
 			t.length = now - t.began + minLength
 		}
@@ -196,6 +200,9 @@ func (c *Consumer) teach(d *dest.Destination) {
 		h.trusted = trustedStarts
 	case c.dispatched > 0:
 		h.trusted = max(0, h.trusted-1)
+	}
+	if t.finished == 1 {
+		c.beginGroupGap(d, h)
 	}
 	if !t.isOn(now) && t.finished != 1 {
 		return

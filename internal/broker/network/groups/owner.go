@@ -54,6 +54,16 @@ func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
 	return owner
 }
 
+// staysHere reports whether a bridge must leave an entry's free group to the local consumer that is
+// about to replace a closed one.
+func (o *order) staysHere(c *queue.Cursor, e *queue.Entry) bool {
+	if !c.Ungrouped || e == nil {
+		return false
+	}
+	openedAt := o.routeTo(brokerOf(c)).openedAt
+	return c.Sub.(Route).LeavesGroup(o.dest, e.Message.GroupID, openedAt, o.routeEndedAt)
+}
+
 // hasGoneToOutsider reports whether the queue has given an entry's group to an outsider.
 func (o *order) hasGoneToOutsider(e *queue.Entry) bool {
 	c := o.dest.Queue.GroupOwner(e.Message.GroupID)
@@ -114,7 +124,7 @@ func (o *order) propose(k key, e *queue.Entry) message.BrokerID {
 	}
 	var candidates []message.BrokerID
 	for _, c := range o.dest.Queue.Cursors() {
-		if c.Ungrouped && o.mayTake(c, e) {
+		if c.Ungrouped && o.mayTake(c, e) && !o.staysHere(c, e) {
 			candidates = append(candidates, brokerOf(c))
 		}
 	}

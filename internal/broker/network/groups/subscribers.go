@@ -30,6 +30,8 @@ type Route interface {
 	MayCarry(d *dest.Destination, e *queue.Entry) bool
 	// UpdateGrouping sets Ungrouped and YieldsGroups of the route's cursor in a queue.
 	UpdateGrouping(d *dest.Destination, c *queue.Cursor)
+	// LeavesGroup returns the result of consumer.Manager.KeepsGroup.
+	LeavesGroup(d *dest.Destination, group string, openedAt, leftAt time.Duration) bool
 }
 
 func subscriptionOf(c *queue.Cursor) *network.Subscription { return c.Sub.(Route).Subscription() }
@@ -78,6 +80,7 @@ type route struct {
 	movedAt   orderTime // when a link last began or ceased to lead to that broker
 	// missingSince is when the last cursor ended, or the broker was first heard of without a cursor.
 	missingSince time.Duration
+	openedAt     time.Duration // since when the route has had a cursor
 }
 
 func newSubscribers() subscribers {
@@ -194,6 +197,9 @@ func (o *order) addSubscriber(c *queue.Cursor) (isNewPath bool) {
 		return false
 	}
 	r := o.noteBroker(brokerOf(c))
+	if len(r.cursors) == 0 {
+		r.openedAt = o.t.Runtime.Mono()
+	}
 	isNewPath = !r.usesLinkOf(c)
 	r.cursors = append(r.cursors, c)
 	o.exits[subscriptionOf(c).Peer] = true

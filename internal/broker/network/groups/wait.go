@@ -61,6 +61,8 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 		return wait{cause: forCensus}
 	case isOwnedByOther:
 		return wait{forOwner, owner}
+	case owner == "" && o.staysHere(c, e):
+		return wait{cause: forOwner}
 	case isOwner && c.Network:
 		from := cmp.Or(o.relaysEarlierFrom(g, p), o.earlierOutOfSight(c, g, e))
 		if from != "" && !o.hasGivenUp(c, g) {

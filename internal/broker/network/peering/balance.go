@@ -455,6 +455,10 @@ func (s *creditPool) query() {
 		if len(s.subs) == 0 {
 			return
 		}
+		if s.slowStart && !r.SlowStart && s.isUntried(r) {
+			r.SlowStart = true
+			r.Room = min(r.Room, int(s.consumers))
+		}
 		slowStartEnds := s.slowStart && !r.SlowStart
 		if slowStartEnds && r.PerHour == 0 {
 			r.Room++ // a consumer's speed shows only when it gets two messages in a row
@@ -466,6 +470,15 @@ func (s *creditPool) query() {
 			s.setCredit(s.prefetch)
 		}
 	})
+}
+
+// isUntried reports whether the pool's new consumers may yet close after one message, as the local
+// ones do. Their slow start may have ended only because the local consumers have held the backlog,
+// so it goes on here, with one more message for each consumer and report.
+func (s *creditPool) isUntried(r network.CapacityReport) bool {
+	finished := int(s.charged) - s.taken - r.Load
+	isNew := s.p.rt.Mono()-s.since < formerTime
+	return isNew && r.HasLoad && finished <= int(s.consumers) && s.p.consumers.TakesOneAtATime(s.dest)
 }
 
 // claims returns the number of messages that are reserved for the broker but not sent yet.

@@ -1,6 +1,8 @@
 package peering
 
 import (
+	"time"
+
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/groups"
 	"hopwire/internal/broker/queue"
@@ -34,6 +36,12 @@ func (n *subscription) MayCarry(d *dest.Destination, e *queue.Entry) bool {
 		return !dest.IsFinalRefusal(v) && v.Reason != message.ReplayOff
 	}
 	return n.candidateOf(d, e, now, toAnyOwner).mayTakeRoute(n.sub)
+}
+
+// LeavesGroup implements groups.Route.
+func (n *subscription) LeavesGroup(d *dest.Destination, group string,
+	openedAt, leftAt time.Duration) bool {
+	return n.p.consumers.KeepsGroup(d, group, openedAt, leftAt)
 }
 
 func (k *candidate) mayTakeRoute(s *network.Subscription) bool {
