@@ -177,13 +177,10 @@ func TestCheckSuggestsEachEditUntilItIsMade(t *testing.T) {
 		<policyEntry queue=">"><networkBridgeFilterFactory><conditionalNetworkBridgeFilterFactory/>
 		</networkBridgeFilterFactory></policyEntry></policyEntries></policyMap></destinationPolicy>
 		<transportConnectors>`)
-	expect(t, exitDone, `stronger guarantees:\n 1. On hub, north, south: set roamingClients[^\n]*\n`+
-		`    Effect: [^\n]+\n    Price: [^\n]+\n 2. On north, south: .*\nserved\n\z`, args...)
+	expect(t, exitDone, `stronger guarantees:\n 1. On north, south: give each network[^\n]*\n`+
+		`    Effect: [^\n]+\n    Price: [^\n]+\n 2. On hub, north, south: .*\nserved\n\z`, args...)
 	for _, step := range []struct{ old, text, want string }{
-		{"", "",
-			"roamingClients routing replayWhenNoConsumers dynamicOnly alwaysSyncSend duplicateWindow"},
-		{"<broker ", `<broker roamingClients="true" `,
-			"routing replayWhenNoConsumers dynamicOnly alwaysSyncSend duplicateWindow"},
+		{"", "", "routing replayWhenNoConsumers dynamicOnly alwaysSyncSend duplicateWindow"},
 		{`networkTTL="1" dynamicOnly="true" alwaysSyncSend="false"`,
 			`routing="true"`, "replayWhenNoConsumers duplicateWindow"},
 		{"FilterFactory/>", `FilterFactory replayWhenNoConsumers="true"/>`, "duplicateWindow"},

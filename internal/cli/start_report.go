@@ -97,9 +97,9 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 		terminal.Fprintln(&t)
 	}
 	if names := setup.Routing(); len(names) > 0 {
-		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; without"+
-			" routing=\"true\", --one-hop or networkTTL=\"1\" keeps ActiveMQ's one hop\n",
-			strings.Join(names, ", "))
+		// --one-hop is no advice here, because --clients=any-broker and roamingClients override it.
+		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; for ActiveMQ's"+
+			" one hop, set networkTTL=\"1\" and no routing attribute\n", strings.Join(names, ", "))
 	}
 	return terminal.Text(t.String()) + remarks(setup)
 }

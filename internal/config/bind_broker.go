@@ -19,6 +19,7 @@ func (b *builder) broker(n *bean) *Broker {
 	out := &Broker{
 		Clients:                    clients,
 		RoamingClients:             b.roaming,
+		HasRoamingAttribute:        n.has("roamingClients"),
 		LeaveOnDiskStall:           n.bool("leaveOnDiskStall"),
 		StopGracePeriod:            b.stopGracePeriod(n),
 		Pos:                        n.pos,

@@ -161,6 +161,7 @@ type Broker struct {
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients         bool          // clients may use any broker of the network
+	HasRoamingAttribute    bool          // the file sets roamingClients, to either value
 	Clients                Clients       // no file sets it; an attribute may have overruled it
 	LeaveOnDiskStall       bool          // it closes its clients and links while its disk is stuck
 	StopGracePeriod        time.Duration // 0 for the core's default

@@ -260,7 +260,8 @@ func (s *Setup) Compatibility() []string {
 // Check returns the warnings that a start would log, one line each.
 func (s *Setup) Check() (warnings []string, err error) {
 	c := s.config.Broker()
-	for _, f := range append(configcheck.Broker(c), configcheck.Store(c, s.beside)...) {
+	for _, f := range slices.Concat(configcheck.Broker(c), configcheck.AnswerAtStart(c),
+		configcheck.Store(c, s.beside)) {
 		if f.Rule == configcheck.OpenListener && s.options.StrictListeners {
 			return nil, fmt.Errorf("%w: %s (refused by --strict-listeners)", ErrRefused, f.Line())
 		}

@@ -16,8 +16,9 @@ type Cause struct {
 }
 
 const (
-	setRoaming = `In Hopwire, set roamingClients="true" on each broker. In ActiveMQ, let such a` +
-		" client fail over only between the brokers of one store."
+	anyBroker         = "--clients=any-broker, provided that no two applications share a client id"
+	followSubscribers = "In Hopwire, start each broker with " + anyBroker + ". In ActiveMQ, let such" +
+		" a client fail over only between the brokers of one store."
 	outlastOutages = "Between Hopwire brokers, remove inDoubtTimeout."
 )
 
@@ -57,7 +58,7 @@ var (
 	subscriberMoved = &Cause{Code: "SUBSCRIBER_MOVED", Promise: "durable subscribers",
 		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
 			" a backlog or gets messages again.",
-		Fix: setRoaming}
+		Fix: followSubscribers}
 	publicationLost = &Cause{Code: "PUBLICATION_LOST", Promise: "no loss",
 		Text: "A topic's message never reached a connected subscriber, although no client lost its" +
 			" connection.",
@@ -87,7 +88,7 @@ var (
 			" the client fail over only between the brokers of one store."}
 	repeatedElsewhere = &Cause{Code: "REPEATED_ELSEWHERE",
 		Text: "A sender repeated a message on another broker of the network, which did not know its id.",
-		Fix: `Set roamingClients="true" on each broker. A repeat is then dropped while the first` +
+		Fix: "Start each broker with " + anyBroker + ". A repeat is then dropped while the first" +
 			" broker can be asked."}
 	copiedTwice = &Cause{Code: "COPIED_TWICE",
 		Text: "Two brokers may each copy a virtual topic's message if the topic is bridged together" +
@@ -96,7 +97,7 @@ var (
 	routeChanged = &Cause{Code: "ROUTE_CHANGED",
 		Text: "A later message took another way through the network, after a client had moved or a" +
 			" link had broken.",
-		Fix: `Where the order matters, use message groups, and in Hopwire roamingClients="true". Or` +
+		Fix: "Where the order matters, use message groups, and in Hopwire " + anyBroker + ". Or" +
 			" keep producer and consumers on the brokers of one store."}
 	publishedInOutage = &Cause{Code: "PUBLISHED_IN_OUTAGE",
 		Text: "A broker or a connection went away at about the time of a publication. A topic keeps" +

@@ -28,16 +28,17 @@ type connector struct {
 
 type network struct {
 	connectors []connector
-	roams      []bool
+	brokers    int
+	clients    config.Clients
 	// isGuarded gives the bridges' user only the test's destinations and the advisories.
 	isGuarded, hasPeerGroups bool
 }
 
 func randomNetwork(seed uint64) network {
 	r := rand.New(rand.NewPCG(seed, 0))
-	n := network{roams: make([]bool, 2+r.IntN(3)), isGuarded: r.IntN(4) == 0}
+	n := network{brokers: 2 + r.IntN(3), isGuarded: r.IntN(4) == 0}
 	ttls := [][]int{{0}, {0}, {1}, {0, 1}, {2}, {0, 2, 3}}[r.IntN(6)]
-	for j := range n.roams {
+	for j := range n.brokers {
 		for i := range j {
 			if i != r.IntN(j) && i != j-1 {
 				continue
@@ -59,9 +60,9 @@ const guard = `<plugins><simpleAuthenticationPlugin anonymousAccessAllowed="true
 </authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>`
 
 func (n network) file(i int) []byte {
-	attributes, inside := fmt.Sprintf(`roamingClients="%t"`, n.roams[i]), ""
+	var attributes, inside string
 	if n.hasPeerGroups {
-		attributes += ` peerGroups="bridges"`
+		attributes = `peerGroups="bridges"`
 	}
 	if n.isGuarded {
 		inside = fmt.Sprintf(guard,
@@ -92,18 +93,19 @@ func (n network) file(i int) []byte {
 }
 
 func (n network) options() config.Options {
-	return config.Options{OneHop: true, ReadFile: func(path string) ([]byte, error) {
+	readFile := func(path string) ([]byte, error) {
 		var i int
 		if _, err := fmt.Sscanf(path, "/b%d.xml", &i); err != nil {
 			return nil, fs.ErrNotExist
 		}
 		return n.file(i), nil
-	}}
+	}
+	return config.Options{OneHop: true, Clients: n.clients, ReadFile: readFile}
 }
 
 func (n network) check(t *testing.T) *configcheck.Report {
 	var files []*configcheck.File
-	for i := range n.roams {
+	for i := range n.brokers {
 		o := configcheck.Options{Options: n.options()}
 		files = append(files, configcheck.Read(fmt.Sprintf("/b%d.xml", i), o))
 	}
@@ -123,7 +125,7 @@ func (n network) start(t *testing.T) (play func(format string, args ...any) stri
 		t.Helper()
 		return must.Get(s.Play(fmt.Sprintf(format, args...)))(t)
 	}
-	for i := range n.roams {
+	for i := range n.brokers {
 		play("broker b%d file=(/b%[1]d.xml)", i)
 	}
 	play("run 20s")
@@ -133,8 +135,8 @@ func (n network) start(t *testing.T) (play func(format string, args ...any) stri
 // deliveries returns the routes on which all messages arrive, as in "topic://T. b0 b1".
 func (n network) deliveries(t *testing.T) (routes []string) {
 	play := n.start(t)
-	for from := range n.roams {
-		for to := range n.roams {
+	for from := range n.brokers {
+		for to := range n.brokers {
 			for _, kind := range []string{"Q.", "topic://T."} {
 				name := fmt.Sprintf("%c%d%d", kind[0], from, to)
 				got := play("sub b%[3]d %[1]s%[4]s as %[4]s\nrun 2s\nsend b%[2]d %[1]s%[4]s n=4\n"+
@@ -150,11 +152,7 @@ func (n network) deliveries(t *testing.T) (routes []string) {
 
 // edited applies an edit's text to the files of some brokers.
 func (n network) edited(edit string, isEdited func(broker int) bool, path string) network {
-	n.connectors, n.roams = slices.Clone(n.connectors), slices.Clone(n.roams)
-	for i := range n.roams {
-		n.roams[i] = n.roams[i] || (isEdited(i) && strings.Contains(edit, "roamingClients"))
-	}
-	n.hasPeerGroups = n.hasPeerGroups || strings.Contains(edit, "peerGroups")
+	n.connectors = slices.Clone(n.connectors)
 	var ttl int
 	if _, value, ok := strings.Cut(edit, `networkTTL="`); ok {
 		ttl = int(value[0] - '0')
@@ -171,7 +169,6 @@ func (n network) edited(edit string, isEdited func(broker int) bool, path string
 		case ttl == 0 && strings.Contains(edit, `routing="true"`):
 			c.ttl, c.routes = 0, true
 		}
-		c.isDuplex = c.isDuplex || strings.Contains(edit, `duplex="true"`)
 	}
 	return n
 }
@@ -194,8 +191,8 @@ func (n network) wantNoHarm(t *testing.T, seed uint64, before []string, edit, pa
 
 func (n network) wantBacklogsToFollow(t *testing.T, seed uint64) {
 	play := n.start(t)
-	for from := range n.roams {
-		for to := range n.roams {
+	for from := range n.brokers {
+		for to := range n.brokers {
 			got := play("sub b%[1]d topic://T.%[1]d%[2]d as S%[1]d%[2]d durable=s\nrun 5s\n"+
 				"close S%[1]d%[2]d\nsend b%[1]d topic://T.%[1]d%[2]d n=9\nrun 2s\n"+
 				"sub b%[2]d topic://T.%[1]d%[2]d as S%[1]d%[2]d durable=s\nrun 10s\ncount S%[1]d%[2]d",
@@ -216,15 +213,12 @@ func TestEachEditThatACheckProposesHasItsEffect(t *testing.T) {
 		n := randomNetwork(seed)
 		r, before := n.check(t), n.deliveries(t)
 		for _, s := range r.Suggestions {
-			switch edited := n.edited(s.Edit, all, ""); s.Setting {
-			case "roamingClients":
-				edited.wantBacklogsToFollow(t, seed)
-			case "routing":
-				if slices.ContainsFunc(edited.check(t).Findings, isOf(configcheck.LowTTL)) {
-					t.Errorf("seed %d: a TTL is still too low in %+v", seed, edited)
-				}
-			default:
+			if s.Setting != "routing" {
 				continue
+			}
+			edited := n.edited(s.Edit, all, "")
+			if slices.ContainsFunc(edited.check(t).Findings, isOf(configcheck.LowTTL)) {
+				t.Errorf("seed %d: a TTL is still too low in %+v", seed, edited)
 			}
 			tried[s.Setting]++
 			n.wantNoHarm(t, seed, before, s.Edit, "")
@@ -242,8 +236,30 @@ func TestEachEditThatACheckProposesHasItsEffect(t *testing.T) {
 			n.wantNoHarm(t, seed, before, f.Fix, f.Text)
 		}
 	}
-	if min(tried["roamingClients"], tried["routing"], tried["networkTTL"]) < adviceSeeds/8 {
+	if min(tried["routing"], tried["networkTTL"]) < adviceSeeds/8 {
 		t.Errorf("too few edits were tried: %v", tried)
+	}
+}
+
+func TestWithAnyBrokerBacklogsFollowUnlessTheCheckNamesARisk(t *testing.T) {
+	t.Parallel()
+	tried := 0
+	for seed := range uint64(2 * adviceSeeds) {
+		n := randomNetwork(seed)
+		n.clients = config.AnyBroker
+		n.hasPeerGroups = n.isGuarded && seed%2 == 0
+		// A list that excludes the topics is the owner's choice.
+		excludesTopics := slices.ContainsFunc(n.connectors, func(c connector) bool { return c.noTopics })
+		hasRisk := slices.ContainsFunc(n.check(t).Findings, func(f configcheck.Finding) bool {
+			return f.Level == configcheck.Risk && f.Rule != configcheck.OpenListener
+		})
+		if !excludesTopics && !hasRisk {
+			tried++
+			n.wantBacklogsToFollow(t, seed)
+		}
+	}
+	if tried < adviceSeeds/8 {
+		t.Errorf("only %d networks have no risk", tried)
 	}
 }
 
@@ -255,9 +271,9 @@ func isOf(rule configcheck.Rule) func(configcheck.Finding) bool {
 // reaches, leaves messages behind for good.
 func (n network) strands(t *testing.T) bool {
 	routes, play, queue := n.deliveries(t), n.start(t), 0
-	for origin := range n.roams {
-		for first := range n.roams {
-			for second := range n.roams {
+	for origin := range n.brokers {
+		for first := range n.brokers {
+			for second := range n.brokers {
 				reaches := func(to int) bool {
 					return slices.Contains(routes, fmt.Sprintf("Q. b%d b%d", origin, to))
 				}

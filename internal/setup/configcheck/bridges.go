@@ -35,10 +35,15 @@ func (r *Report) checkNames() {
 	names, ids := map[string]*topology.Node{}, map[string]*topology.Node{}
 	for _, n := range r.network.Nodes {
 		if first := names[n.Name]; first != nil {
+			consequence := "names are part of a bridge's client id, so bridges of the two brokers" +
+				" displace each other"
+			if n.RoamingClients {
+				consequence += "; with " + roamingSetting(n.Broker) + ", their peers also take them for" +
+					" one broker that has been rebuilt"
+			}
 			r.add(Risk, NameClash, n.Pos,
 				fmt.Sprintf("the broker name %s is also used in %s", n.Name, lineOf(first.Pos)),
-				"names are part of a bridge's client id, so bridges of the two brokers displace each other",
-				"give each broker its own brokerName, unless the two are a master/slave pair")
+				consequence, "give each broker its own brokerName, unless the two are a master/slave pair")
 		} else {
 			names[n.Name] = n
 		}

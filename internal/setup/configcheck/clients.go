@@ -31,7 +31,8 @@ func (r *Report) askAboutClients() {
 		isReported := slices.ContainsFunc(r.Findings, func(f Finding) bool {
 			return f.Rule == ClientsStay && f.Pos == n.Pos
 		})
-		if isLinked && n.Clients == "" && r.lacksRoaming(n) && !isReported {
+		hasAnswer := n.Clients != "" || n.RoamingClients
+		if isLinked && !hasAnswer && !isGroup(n) && !isReported {
 			r.caution(ClientsUnknown, n.Pos,
 				"is a client id one client on all of the linked brokers, or does each site have its own?",
 				"without an answer, a durable subscriber that changes its broker gets old messages again,"+
@@ -58,31 +59,59 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 		r.caution(ClientsStay, n.Pos,
 			"this broker lacks roamingClients, but several of its peers have it",
 			"a client that moves to or from it does not get what one broker would give",
-			`set roamingClients="true" here too, unless its clients never use another broker`)
+			anyBrokerFix(n.Broker)+", unless its clients never use another broker")
 	}
+}
+
+// anyBrokerFix says how a broker comes to let its clients use any broker.
+func anyBrokerFix(b *config.Broker) string {
+	const start = "start this broker with --clients=any-broker"
+	if b.HasRoamingAttribute {
+		return `remove roamingClients="false", and ` + start
+	}
+	return start
+}
+
+// roamingSetting names the setting that lets a broker's clients use any broker.
+func roamingSetting(b *config.Broker) string {
+	if b.HasRoamingAttribute {
+		return "roamingClients"
+	}
+	return "--clients=any-broker"
 }
 
 // checkTrust finds a broker that ignores the claims of the peers that dial it, unless their user
 // may read and write all topics or is that of its own connector.
 func (r *Report) checkTrust(n *topology.Node) {
-	if lacksPeerGroups(n) {
-		r.add(Risk, ClientsStay, n.Pos,
-			"this broker has roamingClients and an authorizationPlugin, but no peerGroups",
-			"client ids and durable subscriptions do not follow their clients over a peer's bridge,"+
-				" unless its user may read and write all topics, or is the userName of a network"+
-				" connector here",
-			`set peerGroups="bridges" on <broker>, with only the bridges' users in that group`)
+	isDialled := func(b *topology.Bridge) bool { return !b.Reverse }
+	if onlyDials := len(n.Out) > 0 && !slices.ContainsFunc(n.In, isDialled); !onlyDials {
+		r.Findings = append(r.Findings, missingPeerGroups(n.Broker)...)
 	}
 }
 
-func lacksPeerGroups(n *topology.Node) bool {
-	isDialled := func(b *topology.Bridge) bool { return !b.Reverse }
-	onlyDials := len(n.Out) > 0 && !slices.ContainsFunc(n.In, isDialled)
+// AnswerAtStart returns what a starting broker lacks for --clients=any-broker, besides the notices
+// of its file. A check of several files finds the same only where some peer dials the broker.
+func AnswerAtStart(b *config.Broker) []Finding {
+	if !b.RoamingClients || b.HasRoamingAttribute {
+		return nil
+	}
+	return missingPeerGroups(b)
+}
+
+func missingPeerGroups(b *config.Broker) []Finding {
 	// Brokers that discover each other, as the chart's pods do, all dial with this connector.
-	sharesLogin := slices.ContainsFunc(n.Networks, func(c *config.Network) bool {
+	sharesLogin := slices.ContainsFunc(b.Networks, func(c *config.Network) bool {
 		return c.Agent != nil && c.UserName != "" && c.RemoteUserName == ""
 	})
-	return n.Authorization != nil && n.PeerGroups == nil && !onlyDials && !sharesLogin
+	if b.Authorization == nil || b.PeerGroups != nil || sharesLogin {
+		return nil
+	}
+	return []Finding{{Level: Risk, Rule: ClientsStay, Pos: b.Pos,
+		Text: "this broker has " + roamingSetting(b) + " and an authorizationPlugin, but no peerGroups",
+		Consequence: "client ids and durable subscriptions do not follow their clients over a peer's" +
+			" bridge, unless its user may read and write all topics, or is the userName of a network" +
+			" connector here",
+		Fix: `set peerGroups="bridges" on <broker>, with only the bridges' users in that group`}}
 }
 
 // checkSameUsers finds a broker whose clients could not log in to a peer to which they may move, or
@@ -95,7 +124,7 @@ func (r *Report) checkSameUsers(n *topology.Node) {
 		r.add(Risk, UsersDiffer, n.Pos,
 			"this broker and the one in "+lineOf(b.To.Pos)+" differ in their users or passwords",
 			"whether a client gets in depends on the broker that it reaches",
-			"give all brokers with roamingClients the same users")
+			"give all brokers with "+roamingSetting(n.Broker)+" the same users")
 		return
 	}
 }
@@ -137,8 +166,9 @@ func (r *Report) checkRoaming(n *topology.Node) {
 	})
 	if hasPlainPeer && !hasRoamingPeer(n) && !hasUnknownPeer {
 		r.add(Risk, ClientsStay, n.Pos,
-			"this broker has roamingClients, but none of its peers has",
+			"this broker has "+roamingSetting(n.Broker)+", but none of its peers has",
 			"its client ids and durable subscriptions stay apart from those of the other brokers",
-			`set roamingClients="true" on each broker that clients use, and on those between them`)
+			"start each broker that clients use, and those between them, with --clients=any-broker,"+
+				` and remove any roamingClients="false"`)
 	}
 }

@@ -36,6 +36,11 @@ func TestLinkedBrokersWithoutAnAnswerAreAskedOnceAndStillServed(t *testing.T) {
 		r := checkNetworkWith(t, tt.options, tt.brokers...)
 		asked := slices.DeleteFunc(slices.Clone(r.Findings),
 			func(f Finding) bool { return f.Rule != ClientsUnknown || !f.StrictOnly })
+		for _, s := range r.Suggestions {
+			if strings.Contains(s.Edit, "roamingClients") || strings.Contains(s.Edit, "--clients") {
+				t.Errorf("%s: the check proposes the answer %q", tt.name, s.Edit)
+			}
+		}
 		if len(asked) != tt.want || r.Verdict() != Served {
 			t.Errorf("%s: %s with %v, want %d questions", tt.name, r.Verdict(), r.Findings, tt.want)
 		}

@@ -82,7 +82,7 @@ var defaults = []struct {
 		}},
 	{[]string{
 		"A message group has one consumer on all linked Hopwire brokers. If your sites use the same",
-		`group ids for unrelated messages, set networkGroupLease="0" on all brokers.`},
+		"group ids for unrelated messages, start all brokers with --clients=own-broker."},
 		func(_ *config.Config, b *config.Broker) bool {
 			hasLease := anyPolicy(b, func(e *policy.Entry) bool { return e.NetworkGroupLease != 0 })
 			return len(b.Networks) > 0 && !b.RoamingClients && !b.HasSeparateSites() && !hasLease

@@ -39,7 +39,7 @@ func TestTheNotesNameWhatAFileDoesByDefault(t *testing.T) {
 			testBroker{name: "a", attributes: `schedulerSupport="true"`}},
 		"hopwire retire NAME":       {a(to("b", duplex)), a(to("b", duplex+` inDoubtTimeout="1000"`))},
 		"with flagged repeats":      {a(to("b", duplex)), a()},
-		`set networkGroupLease="0"`: {a(to("b", duplex)), leased},
+		"with --clients=own-broker": {a(to("b", duplex)), leased},
 	} {
 		hasStep := func(brokers ...testBroker) (string, bool) {
 			for _, note := range checkNetwork(t, false, brokers...).Notes {

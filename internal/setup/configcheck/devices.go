@@ -67,7 +67,8 @@ func (r *Report) noteSharedIDs() {
 		r.Notes = append(r.Notes, "Unlike in ActiveMQ, an MQTT client id is one device on all linked"+
 			" brokers.\nIf devices at different sites share an id, a user and a filter, they take"+
 			" messages from each other.\n"+
-			`Set followDevices="false" on the network connectors between such sites.`+
+			`Start with --clients=own-broker, or set followDevices="false" on the network connectors`+
+			" between such sites."+
 			"\nAt its first move, a device takes only the filters that it subscribes to again. If ids"+
 			" are unique,\n"+`followDevices="true" moves whole sessions.`)
 	}

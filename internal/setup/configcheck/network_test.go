@@ -147,8 +147,8 @@ var networkCases = []struct {
 		[]testBroker{windowed("a", "", to("b", duplex)), b()}, nil},
 	{"a duplicateWindow on both, without roamingClients", false, []testBroker{
 		windowed("a", "", to("b", duplex)), windowed("b", "")},
-		[]string{"repeats-missed 1.xml:1: roamingClients is off",
-			"repeats-missed 2.xml:1: roamingClients is off"}},
+		[]string{"repeats-missed 1.xml:1: do not compare their ids",
+			"repeats-missed 2.xml:1: do not compare their ids"}},
 	{"a duplicateWindow on both, with roamingClients", false, []testBroker{
 		windowed("a", roams, to("b", duplex)),
 		windowed("b", roams)}, nil},

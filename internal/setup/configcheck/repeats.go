@@ -30,13 +30,14 @@ func (r *Report) checkRepeats(n *topology.Node) {
 		var text, fix string
 		switch {
 		case bothHaveWindows && !n.RoamingClients:
-			text = "so has " + name + ", but roamingClients is off"
-			fix = `set roamingClients="true" on both, or keep each sender on one broker`
+			text = "so has " + name + ", but the two do not compare their ids"
+			fix = "keep each sender on one broker, or, if no two applications share a client id, start" +
+				" both brokers with --clients=any-broker"
 		case !bothRoam:
 			continue
 		case !bothHaveWindows:
 			text = name + " has none"
-			fix = "give all brokers with roamingClients the same duplicateWindow"
+			fix = "give all brokers with " + roamingSetting(n.Broker) + " the same duplicateWindow"
 		case !neighbours[other]:
 			text = name + " is not its neighbour"
 			fix = "link the two, or keep each sender on brokers that are linked to each other"

@@ -32,12 +32,6 @@ var suggestions = []struct {
 	needsNetwork bool
 	appliesTo    func(*Report, *topology.Node) bool
 }{
-	{Suggestion{Setting: "roamingClients", Edit: `set roamingClients="true" on <broker>`,
-		Effect: "a durable subscriber that restarts on another broker takes its subscription along," +
-			" instead of getting a copy with repeats",
-		Price: "a client id can be connected only once in the network, logins and subscriptions wait" +
-			" for the other brokers, and connectors without a TTL reach any distance"},
-		true, func(r *Report, n *topology.Node) bool { return r.lacksRoaming(n) && n.Clients == "" }},
 	{Suggestion{Setting: "routing", // Its edit depends on the network.
 		Effect: "messages reach their consumers over any path, even if a broken link makes that path" +
 			" longer than today's limit",
@@ -104,23 +98,34 @@ func (r *Report) suggest() {
 				s.labels = append(s.labels, label)
 			}
 		}
-		if len(s.Brokers) > 0 && r.adapt(&s.Suggestion) {
+		if s.Setting == "routing" {
+			s.Edit = r.routingEdit()
+		}
+		if len(s.Brokers) > 0 {
 			r.Suggestions = append(r.Suggestions, s.Suggestion)
 		}
 	}
 }
 
-// adapt completes a suggestion's edit for this network, and reports whether it has its effect here.
-func (r *Report) adapt(s *Suggestion) bool {
-	switch s.Setting {
-	case "roamingClients":
-		further, ok := r.furtherRoamingEdits()
-		s.Edit += further
-		return ok
-	case "routing":
-		s.Edit = r.routingEdit()
+// routingEdit returns the edit that makes all connectors route. A route ends at a connector with a
+// TTL, so a path of several hops that works today can break while only some files are edited.
+func (r *Report) routingEdit() string {
+	const edit = `give each network connector routing="true" and no TTL`
+	if r.hasFarTTL() {
+		return edit + " (in all files at once, because a route ends at a connector with a TTL)"
 	}
-	return true
+	return edit
+}
+
+// hasFarTTL reports whether the TTL of some connector allows more than one hop.
+func (r *Report) hasFarTTL() bool {
+	return r.anyBridge(func(c *config.Network) bool { return c.ConsumerTTL != 1 || c.MessageTTL != 1 })
+}
+
+func (r *Report) anyBridge(is func(*config.Network) bool) bool {
+	return slices.ContainsFunc(r.network.Bridges, func(b *topology.Bridge) bool {
+		return is(b.Connector)
+	})
 }
 
 func anyConnector(applies func(*config.Network) bool) func(*Report, *topology.Node) bool {
@@ -133,8 +138,6 @@ func anyWindow(applies func(*policy.Entry) bool) func(*Report, *topology.Node) b
 			func(e *policy.Entry) bool { return e.DuplicateWindow > 0 && applies(e) })
 	}
 }
-
-func (r *Report) lacksRoaming(n *topology.Node) bool { return !n.RoamingClients && !isGroup(n) }
 
 // limitsHops reports whether a connector of a broker could cut off a path between the brokers.
 func (r *Report) limitsHops(n *topology.Node) bool {

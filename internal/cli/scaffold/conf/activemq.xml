@@ -48,7 +48,7 @@
       devices reach any distance; networkTTL="1" in place of routing limits them to the neighbour.
       Remove routing if ActiveMQ reads this file. If either broker requires a login, add
       userName="bridge" password="${bridge.password}". If clients fail over between Hopwire
-      brokers, or reach them through a load balancer, add roamingClients="true" to each broker.
+      brokers, or reach them through a load balancer, start each with HOPWIRE_CLIENTS=any-broker.
     -->
     <!--
     <networkConnectors>
