@@ -207,7 +207,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
 		Peers: b.peers, Dests: b.dests, Ingress: b.ingress, Transactions: b.transactions,
 		Consumers: b.consumers, Peering: b.Peering, OneHopPeers: b.retained.OneHopPeers,
-		HasMQTTSessions: b.mqtt.HasSessions, TransactionsOf: b.transactionsOf}
+		HasMQTTSessions: b.mqtt.HasSessions, TransactionsOf: b.transactionsOf,
+		Answers: inspect.NewAnswers(b.channels, o.Answer)}
 }
 
 // DurableUse returns a durable subscription with its use. The error is of kind NotFound.

@@ -169,6 +169,10 @@ func (c *Connection) reject(of string, client *event.Client, err error) {
 		Text: access.Explain(err)}
 	if f.Kind == message.InvalidClientID {
 		f.Fix = message.LinkStolen.Releases()
+		if rt.Roaming { // An id for each instance would lose the messages between two instances.
+			f.Fix += "; a new instance of the same application keeps the id, and gets in once the old" +
+				" instance has stopped"
+		}
 	}
 	cn.Fail(f)
 	rt.After(refusedDelay, func() { c.close("refused: " + err.Error()) })

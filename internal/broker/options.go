@@ -84,10 +84,11 @@ type Options struct {
 	OfflineDurableTimeout, OfflineDurableCheck time.Duration
 	// MissingRereads is dest.Config.MissingRereads.
 	MissingRereads int
-	FollowDurable  time.Duration // followDurableTimeout; 0 if subscriptions do not follow
-	RoamingClients bool          // see core.Runtime.Roaming
-	SeparateSites  bool          // see core.Runtime.SeparateSites
-	LastRun        bool          // see sessions.Config.LastRun
+	FollowDurable  time.Duration  // followDurableTimeout; 0 if subscriptions do not follow
+	RoamingClients bool           // see core.Runtime.Roaming
+	SeparateSites  bool           // see core.Runtime.SeparateSites
+	Answer         network.Answer // for findings; RoamingClients and SeparateSites have its effects
+	LastRun        bool           // see sessions.Config.LastRun
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string

@@ -25,6 +25,10 @@ var failureFixes = []fixCase{
 	{message.PasswordChanged, "restore the old password", elsewhere{
 		"internal/server/attention_passwords_test.go",
 		"TestAConnectionIsNamedWhileItsPasswordIsNoLongerValid"}},
+	{message.AnswersDiffer, "the same --clients", elsewhere{"internal/server/answers_test.go",
+		"TestDifferentAnswersAreAWarningUntilTheyAgree"}},
+	{message.ClientsUnknown, "--clients=own-broker", elsewhere{"internal/server/answers_test.go",
+		"TestAClientIDOnTwoBrokersNamesBothAnswersUntilOneIsGiven"}},
 	{message.Returned, "make it acknowledge", played{"",
 		"broker a; send a Q n=2" +
 			strings.Repeat("; sub a Q as X ack=manual prefetch=1; run 6s; kill X; run 1s", 3),

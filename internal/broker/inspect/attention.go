@@ -70,6 +70,7 @@ type scan struct {
 	stalled   map[queue.Subscriber]bool // topic consumers that have been counted
 	explained map[failureAt]bool        // by the finding of their destination
 	unheard   unheardTopics
+	sharedIDs sharedIDs
 }
 
 type failureAt struct {
@@ -88,7 +89,9 @@ func (s *scan) slice() {
 		}
 		s.next = d.ID + 1
 		work += 1 + len(d.Consumers) + len(d.Bridges)
-		s.count(s.verdictOn(d))
+		v := s.verdictOn(d)
+		s.count(v)
+		s.sharedIDs.add(s.judge, d, v)
 		s.unheard.add(s.judge, d)
 	}
 	s.keepWorst()
@@ -160,7 +163,7 @@ func (s *scan) finish() {
 	}
 	isExplained := func(x *failure.Series) bool { return s.explained[failureAt{x.Reason, x.Dest}] }
 	s.out.Failing = slices.Concat(s.failings(isExplained), s.changedPasswords(),
-		s.unheard.findings(s.now))
+		s.unheard.findings(s.now), s.Answers.differences(), s.sharedIDs.findings())
 	s.done(&s.out)
 }
 

@@ -262,8 +262,9 @@ func offlineFix(sub *dest.Durable) string {
 			" the device is gone for good, " + removeCommand(sub) + " deletes it with its messages)"
 	}
 	if sub.SeenOn != "" {
-		return "its client id has connected to broker " + sub.SeenOn + "; " + bothAnswers +
-			" (if nobody needs these messages, " + removeCommand(sub) + " deletes the subscription)"
+		return "its client id has connected to broker " + sub.SeenOn + "; " +
+			message.ClientsUnknown.Releases() + " (if nobody needs these messages, " +
+			removeCommand(sub) + " deletes the subscription)"
 	}
 	return "reconnect the durable subscriber (if it is gone for good, " + removeCommand(sub) +
 		" deletes the subscription with its messages)"

@@ -32,15 +32,10 @@ func (x *explainer) oneHopHint(d *dest.Destination) []advice.Advice {
 	}}
 }
 
-// bothAnswers is the fix for a client id that is on two brokers. Either answer harms the clients
-// for which the other is right, so it proposes neither.
-const bothAnswers = "start all brokers with --clients=any-broker if that is the same client, or" +
-	" with --clients=own-broker if each site has its own"
-
 // movedSubscriberHints names the durable subscribers of a topic that have changed their broker, and
 // whose subscription here has not followed them.
 func (x *explainer) movedSubscriberHints(d *dest.Destination) (hints []advice.Advice) {
-	fix := bothAnswers
+	fix := message.ClientsUnknown.Releases()
 	if x.Runtime.Roaming {
 		fix = "check that the other broker has --clients=any-broker or roamingClients too, and that" +
 			" the bridge's user may read the topic"
@@ -48,9 +43,9 @@ func (x *explainer) movedSubscriberHints(d *dest.Destination) (hints []advice.Ad
 	for _, h := range d.Bindings {
 		if s := h.Sub; s.SeenOn != "" && !s.InUse() && len(hints) < maxNamedPeers {
 			hints = append(hints, advice.Advice{Fix: fix,
-				Text: "the subscriber of durable subscription " + s.String() + " has connected to broker " +
-					s.SeenOn + "; this subscription goes on collecting, so the subscriber gets repeats if it" +
-					" returns"})
+				Text: "the client id of durable subscription " + s.String() + " has connected to broker " +
+					s.SeenOn + "; this subscription goes on collecting, so a client that has moved gets" +
+					" repeats if it returns"})
 		}
 	}
 	return hints

@@ -40,6 +40,7 @@ type Inspector struct {
 	Consumers    *consumer.Manager
 	Transactions *txn.Manager
 	Peering      *peering.Peering
+	Answers      *Answers
 
 	OneHopPeers        func() []string // see retained.Table.OneHopPeers
 	HasMQTTSessions    func() bool

@@ -123,6 +123,8 @@ const (
 	TempGone             Reason = "TEMP_GONE"
 	IDReused             Reason = "ID_REUSED"
 	WrongTime            Reason = "WRONG_TIME"
+	AnswersDiffer        Reason = "ANSWERS_DIFFER"
+	ClientsUnknown       Reason = "CLIENTS_UNKNOWN"
 )
 
 // Class returns the exception class that carries the reason between Hopwire brokers. ActiveMQ peers

@@ -149,6 +149,14 @@ var bridgeReasons = []ReasonText{
 			" `nio`, or exceeded the limit on discovered peers."},
 	{Followed, "a durable subscription moved to the broker of its subscriber", "",
 		"The empty subscription here is deleted after the handover. The counter counts subscriptions."},
+	{AnswersDiffer, "linked brokers have different answers for --clients",
+		"start all brokers with the same --clients or HOPWIRE_CLIENTS",
+		"Nothing is deleted meanwhile. A broker whose file sets `roamingClients` is not compared." +
+			" See [changing the answer](../networks/clients.md#changing-the-answer)."},
+	{ClientsUnknown, "a client id is on two brokers, which have no answer for --clients",
+		"start all brokers with --clients=any-broker if that is the same client, or with" +
+			" --clients=own-broker if each site has its own",
+		"See [when a client changes its broker](../networks/clients.md)."},
 	{Orphaned, "no bridge forwards this network durable subscription",
 		"run hopwire adopt-durable CLIENT NAME to forward its messages",
 		"Its bridge was renamed or removed or no longer carries the topic, or its peer is retired." +

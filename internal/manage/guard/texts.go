@@ -33,7 +33,7 @@ var plainFailures = []message.Reason{message.LoginRefused, message.LoginUnavaila
 	message.LoginThrottled, message.PasswordChanged, message.AddressDenied, message.LinkStolen,
 	message.SessionNotKept, message.ConnectionLimit, message.UserConnectionLimit,
 	message.ConnectionQuota, message.NotReloaded, message.SameName, message.DiscoveryFailed,
-	message.DiscoveryRefused, message.Returned, message.TempGone}
+	message.DiscoveryRefused, message.Returned, message.TempGone, message.ClientsUnknown}
 
 // quotation matches a text that is written with %q, as each value from a message is. Advice such
 // as roamingClients="true" does not match.
