@@ -233,7 +233,22 @@ var networkCases = []struct {
 		[]string{"copied-twice 2.xml:1: a and b both have the composite queue://q"}},
 	{"a virtual topic on all brokers", false, virtualTriangle(virtualOrders), nil},
 	{"a virtual topic that the publisher's broker lacks", false, virtualTriangle(""),
-		[]string{"rules-differ 1.xml:1: b and c both have the virtual topic orders.>, but a"}},
+		[]string{"rules-differ 1.xml:1: b and c both have the virtual topic orders.>, but a",
+			"rules-differ 2.xml:1: orders.>, but these peers lack it or name its queues differently: a"}},
+	{"a virtual topic on one of two brokers", false,
+		[]testBroker{a(to("b", duplex)), {name: "b", inside: virtualOrders}},
+		[]string{"rules-differ 2.xml:1: b has the virtual topic orders.>, but these peers lack it"}},
+	{"a virtual topic with another prefix", false, []testBroker{
+		{name: "a", inside: strings.Replace(virtualOrders, "name=", `prefix="Q.*." name=`, 1),
+			connectors: []string{to("b", duplex)}}, {name: "b", inside: virtualOrders}},
+		[]string{"rules-differ 1.xml:1: name its queues differently: b"}},
+	{"a virtual topic that a wider one includes", false, []testBroker{
+		{name: "a", inside: strings.Replace(virtualOrders, "orders.>", ">", 1),
+			connectors: []string{to("b", "")}}, {name: "b", inside: virtualOrders}},
+		[]string{"one-way 1.xml:2: a can forward to b"}},
+	{"a virtual topic whose messages a peer always forwards", false, []testBroker{
+		a(to("b", duplex, `<staticallyIncludedDestinations><topic physicalName="orders.>"/>`+
+			`</staticallyIncludedDestinations>`)), {name: "b", inside: virtualOrders}}, nil},
 	{"a virtual topic with a copy at each site", false,
 		virtualTriangle("", list("excluded", "Consumer.>")), nil},
 	{"a virtual topic and its queues on a static bridge", false, []testBroker{

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/setup/topology"
@@ -106,19 +107,62 @@ func (r *Report) checkCopyRule(n *topology.Node, rule copyRule,
 	return true
 }
 
-// checkVirtualTopics finds the virtual topics for which two brokers may copy one message into the
-// same queue. It skips the built-in one, which a file has whether or not anybody uses it.
+// checkVirtualTopics finds the virtual topics for which no broker, or two, may copy a message into
+// a queue. It skips the built-in one, which a file has whether or not anybody uses it.
 func (r *Report) checkVirtualTopics() {
-	reported := map[string]bool{}
+	reported, isLacked := map[string]bool{}, map[string]bool{}
 	for _, n := range r.network.Nodes {
 		for _, rule := range n.Virtual.Topics {
+			if rule == policy.BuiltInVirtualTopic() {
+				continue
+			}
+			if !isLacked[rule.Name] {
+				isLacked[rule.Name] = r.checkPeersHave(n, rule)
+			}
 			for _, b := range n.Out {
-				if rule != policy.BuiltInVirtualTopic() && !reported[rule.Name] {
+				if !reported[rule.Name] {
 					reported[rule.Name] = r.checkVirtualTopic(rule, b)
 				}
 			}
 		}
 	}
+}
+
+// checkPeersHave finds the peers that share the queues of a broker's virtual topic, but do not copy
+// their own producers' messages into them. It reports whether it has a finding.
+func (r *Report) checkPeersHave(n *topology.Node, rule policy.VirtualTopic) bool {
+	topic := message.Destination{Kind: message.Topic, Name: rule.Name}
+	queues := copyRule{source: message.Destination{Kind: message.Queue,
+		Name: rule.Prefix + rule.Name + rule.Postfix}}
+	covers := func(other policy.VirtualTopic) bool {
+		return other.Prefix == rule.Prefix && other.Postfix == rule.Postfix &&
+			policy.Covers(message.Destination{Kind: message.Topic, Name: other.Name}, topic)
+	}
+	// A peer needs no rule if it forwards the topic even without a subscriber.
+	bringsTopic := func(b *topology.Bridge) bool {
+		isListed := func(l config.NetworkDestination) bool { return policy.Covers(l.Destination, topic) }
+		hasDemand := n.Virtual.Demand && b.Connector.UseVirtualDestSubs
+		isDemanded := hasDemand && copyRule{source: topic}.crosses(b)
+		return !rule.Local && (isDemanded || slices.ContainsFunc(b.Connector.Static, isListed))
+	}
+	var without []string
+	for _, b := range n.In {
+		peer := b.From
+		forwardsTopic := slices.ContainsFunc(peer.Out, bringsTopic)
+		lacksRule := !slices.ContainsFunc(peer.Virtual.Topics, covers)
+		if lacksRule && !forwardsTopic && queues.crosses(b) && !slices.Contains(without, peer.Name) {
+			without = append(without, peer.Name)
+		}
+	}
+	if len(without) == 0 {
+		return false
+	}
+	r.caution(RulesDiffer, n.Pos,
+		fmt.Sprintf("broker %s has the virtual topic %s, but these peers lack it or name its queues"+
+			" differently: %s", n.Name, rule.Name, listOf(without, maxListed)),
+		"what is published on those peers reaches none of its queues, and is lost",
+		"give every broker the same destinationInterceptors, unless no producer uses those peers")
+	return true
 }
 
 // checkVirtualTopic examines a bridge from a broker with the rule, and reports whether it has a
