@@ -22,13 +22,16 @@ type explained struct {
 	*manage.Explanation
 	Remote bool           `json:"remote,omitempty"` // it came over a bridge
 	Cause  *operate.Cause `json:"cause,omitempty"`  // if it is on this broker
+	// Differences concern all brokers, and are set only in the first element.
+	Differences []operate.Difference `json:"differences,omitempty"`
 }
 
 // located is the state of a destination in the networks of the local brokers.
 type located struct {
-	causes     []*operate.Cause
-	remote     []operate.Whereabouts // on the brokers that the command has not asked itself
-	unanswered []operate.Unanswered
+	causes      []*operate.Cause
+	remote      []operate.Whereabouts // on the brokers that the command has not asked itself
+	unanswered  []operate.Unanswered
+	differences []operate.Difference
 }
 
 // locate asks the networks of the local brokers, first those of the brokers that have explanations.
@@ -63,6 +66,9 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*target.Broker,
 		}
 		if x.Cause != nil && !covered[x.Cause.Broker] {
 			l.causes = append(l.causes, x.Cause)
+		}
+		if l.differences == nil { // brokers without the destination are not covered, and would repeat
+			l.differences = x.Differences
 		}
 		for _, w := range x.Brokers {
 			if !covered[w.Broker] && !local[w.Broker] {
@@ -133,12 +139,33 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 	}
 	andMore(out, more, "broker", " with "+destination, "hopwire explain --all")
 	printUnanswered(out, l.unanswered)
+	c.printDifferences(out, l.differences)
+	if len(c.collected) > 0 {
+		c.collected[0].Differences = l.differences
+	}
 	for i := range c.collected {
 		for _, cause := range l.causes {
 			if c.collected[i].Broker == cause.Broker {
 				c.collected[i].Cause = cause
 			}
 		}
+	}
+}
+
+func (c *explainCommand) printDifferences(out io.Writer, all []operate.Difference) {
+	if len(all) > 0 {
+		terminal.Fprintln(out, "The brokers treat this destination differently:")
+	}
+	for _, d := range all {
+		var parts []string
+		values, moreValues := firstFew(c.All, d.Values, maxListed)
+		for _, v := range values {
+			names, more := firstFew(c.All, v.Brokers, maxListed)
+			parts = append(parts, v.Value+" on "+strings.Join(names, ", ")+
+				command.TextIf(more > 0, " and "+plural.Of(more, "other broker")))
+		}
+		terminal.Fprintf(out, "  %s: %s%s\n", d.Setting, strings.Join(parts, "; "),
+			command.TextIf(moreValues > 0, "; and "+plural.Of(moreValues, "other value")))
 	}
 }
 

@@ -111,3 +111,15 @@ func TestActiveMQIsShownAsItsNeighbourSeesItAndIsNeverAsked(t *testing.T) {
 		"--wait="+wait.Timeout.String(), "after")
 	expect(t, exitDone, `"reconnects": 0`, "status", "-b", "b", "--json")
 }
+
+func TestExplainNamesTheSettingsInWhichBrokersDiffer(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Policy: `<policyEntry queue=">"/>`})
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a",
+		Policy:     `<policyEntry queue=">" queuePrefetch="1"/>`,
+		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
+	sendTo(t, a.URL(), "orders")
+	eventually(t, `differently:\n  queuePrefetch: 1 on a; the default on b\n\z`, "explain", "orders")
+	expect(t, exitDone, `"differences": \[\s+\{\s+"setting": "queuePrefetch"`, "explain", "orders",
+		"--json")
+}

@@ -25,6 +25,8 @@ var failureFixes = []fixCase{
 	{message.PasswordChanged, "restore the old password", elsewhere{
 		"internal/server/attention_passwords_test.go",
 		"TestAConnectionIsNamedWhileItsPasswordIsNoLongerValid"}},
+	{message.RuleMissing, "the same destinationInterceptors", elsewhere{
+		"internal/server/differences_test.go", "TestAMissingVirtualTopicIsTheCauseUntilItIsAdded"}},
 	{message.AnswersDiffer, "the same --clients", elsewhere{"internal/server/answers_test.go",
 		"TestDifferentAnswersAreAWarningUntilTheyAgree"}},
 	{message.ClientsUnknown, "--clients=own-broker", elsewhere{"internal/server/answers_test.go",

@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/survey"
+	"hopwire/internal/server/policyview"
 )
 
 // Limits of the lists in a broker's report.
@@ -213,6 +214,9 @@ func (mg *management) reportLocation(ctx context.Context,
 		}
 		if name.Kind == message.Topic {
 			l.Topic = new(mg.b.core.UseOfTopic(name))
+		}
+		if q.MessageID == "" {
+			l.Treatment = policyview.Treatment(mg.b.config, new(mg.b.core.RulesOf(name)), name)
 		}
 		l.ConsumerCount, l.Others = max(l.ConsumerCount, len(l.Consumers)), mg.consumersOfOthers(name)
 		return survey.Report{Location: l, Peers: mg.missingPeers()}

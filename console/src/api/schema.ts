@@ -1089,6 +1089,11 @@ export interface DestinationSettings {
   policySource?: string;
 }
 
+export interface Difference {
+  setting: string;
+  values: SettingValue[];
+}
+
 export interface DiskFault {
   error?: string;
   forMs: number;
@@ -1388,6 +1393,7 @@ export interface Location {
   brokers: Whereabouts[];
   cause?: Cause;
   destination: string;
+  differences?: Difference[];
   unanswered: Unanswered[];
 }
 
@@ -1865,6 +1871,11 @@ export interface Session {
   readOnly: boolean;
   singleSignOn?: boolean;
   user: string;
+}
+
+export interface SettingValue {
+  brokers: string[];
+  value: string;
 }
 
 export interface Status {

@@ -118,6 +118,28 @@ func (t *Table) Feeder(queue message.Destination) *policy.VirtualTopic {
 	return nil
 }
 
+// RulesOf returns the rules that apply to the messages of a destination, and the virtual topics
+// that feed it. source is the topic that feeds it, or zero.
+func (t *Table) RulesOf(name message.Destination) (rules policy.Virtual,
+	source message.Destination) {
+	for _, r := range t.topics {
+		from, feeds := r.source(name)
+		if feeds {
+			source = from
+		}
+		if feeds || r.covers(name) {
+			rules.Topics = append(rules.Topics, r.VirtualTopic)
+		}
+	}
+	for _, c := range t.composites(name) {
+		rules.Composites = append(rules.Composites, c.Composite)
+	}
+	if len(t.Mirrors(name)) > 0 {
+		rules.Mirrors = t.mirrors
+	}
+	return rules, source
+}
+
 // defaultPrefix is the rule of a peer that has a virtual topic with ActiveMQ's default prefix.
 var defaultPrefix = newTopicRule(policy.VirtualTopic{Prefix: "Consumer.*."})
 

@@ -123,6 +123,7 @@ const (
 	TempGone             Reason = "TEMP_GONE"
 	IDReused             Reason = "ID_REUSED"
 	WrongTime            Reason = "WRONG_TIME"
+	RuleMissing          Reason = "RULE_MISSING"
 	AnswersDiffer        Reason = "ANSWERS_DIFFER"
 	ClientsUnknown       Reason = "CLIENTS_UNKNOWN"
 )

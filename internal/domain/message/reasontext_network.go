@@ -149,6 +149,10 @@ var bridgeReasons = []ReasonText{
 			" `nio`, or exceeded the limit on discovered peers."},
 	{Followed, "a durable subscription moved to the broker of its subscriber", "",
 		"The empty subscription here is deleted after the handover. The counter counts subscriptions."},
+	{RuleMissing, "a broker lacks a virtual destination that its peers have",
+		"give every broker the same destinationInterceptors",
+		"What its own producers send is not copied or forwarded. See" +
+			" [virtual destinations](../messaging/virtual-destinations.md#in-a-network)."},
 	{AnswersDiffer, "linked brokers have different answers for --clients",
 		"start all brokers with the same --clients or HOPWIRE_CLIENTS",
 		"Nothing is deleted meanwhile. A broker whose file sets `roamingClients` is not compared." +

@@ -43,6 +43,8 @@ type Location struct {
 	Unanswered  manage.List[Unanswered]  `json:"unanswered"`
 	// Cause is the main reason why messages wait anywhere, or why consumers get none. It may be nil.
 	Cause *Cause `json:"cause,omitempty"`
+	// Differences are the settings in which the brokers treat the destination differently.
+	Differences []Difference `json:"differences,omitempty"`
 	// Backlog is the main reason apart from blocked sends, and Withheld is that of DiagnoseTopic.
 	// Only the asking broker needs them. They may be nil.
 	Backlog, Withheld *Cause `json:"-"`

@@ -153,6 +153,9 @@ func namesIn(r *Report) (names []string) {
 			}
 		}
 	}
+	if l := r.Location; l != nil && l.Treatment != nil && l.Treatment.Unfed != "" {
+		names = append(names, l.Treatment.Unfed)
+	}
 	if r.Steps != nil {
 		for i := range r.Steps.Steps {
 			names = append(names, r.Steps.Steps[i].Destination)
@@ -169,6 +172,12 @@ func redact(r *Report, permitted map[string]bool) {
 	}
 	if l := r.Location; l != nil && l.Explanation != nil {
 		redactExplanation(l.Explanation)
+	}
+	if l := r.Location; l != nil && l.Treatment != nil {
+		l.Treatment.WithholdNames()
+		if !permitted[l.Treatment.Unfed] {
+			l.Treatment.Unfed = ""
+		}
 	}
 	if t := r.Steps; t != nil {
 		t.Steps = slices.DeleteFunc(t.Steps, func(s Step) bool { return !permitted[s.Destination] })

@@ -93,6 +93,8 @@ type Location struct {
 	Absent bool `json:"absent,omitempty"`
 	// Others are the brokers that answer no surveys, but whose consumers the bridges know.
 	Others []Other `json:"others,omitempty"`
+	// Treatment is nil in a report about one message or a count, and in one from 0.10.0.
+	Treatment *operate.Treatment `json:"treatment,omitempty"`
 }
 
 // Other has the consumers of a broker that answers no surveys, as its peer knows them.

@@ -97,6 +97,7 @@ func (r *Result) Map() *operate.Map {
 func (r *Result) Location(destination string) *operate.Location {
 	l := &operate.Location{Destination: destination, Unanswered: r.unanswered()}
 	var absent []operate.Whereabouts
+	var treated []operate.Treated
 	answers, listed := r.answers(), map[message.BrokerID]bool{}
 	for _, x := range answers {
 		if x.Location == nil {
@@ -107,6 +108,9 @@ func (r *Result) Location(destination string) *operate.Location {
 		if w.Explanation != nil {
 			w.Explanation = new(*w.Explanation)
 			w.Explanation.Broker = x.Name
+		}
+		if t := x.Location.Treatment; t != nil {
+			treated = append(treated, operate.Treated{Whereabouts: &w, Treatment: t})
 		}
 		if x.Location.Absent {
 			absent = append(absent, w)
@@ -128,7 +132,8 @@ func (r *Result) Location(destination string) *operate.Location {
 	all := slices.Concat(l.Brokers, absent)
 	l.Backlog = operate.DiagnoseBacklog(all)
 	l.Withheld = operate.DiagnoseTopic(all)
-	l.Cause = cmp.Or(operate.Diagnose(all), l.Withheld)
+	l.Differences = operate.Compare(treated)
+	l.Cause = operate.DiagnoseRules(treated, cmp.Or(operate.Diagnose(all), l.Withheld))
 	if l.Cause == nil {
 		l.Cause = operate.DiagnoseSilence(l.Brokers, r.cutOff())
 	}
