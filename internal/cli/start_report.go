@@ -98,8 +98,8 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 	}
 	if names := setup.Routing(); len(names) > 0 {
 		// --one-hop is no advice here, because --clients=any-broker and roamingClients override it.
-		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; for ActiveMQ's"+
-			" one hop, set networkTTL=\"1\" and no routing attribute\n", strings.Join(names, ", "))
+		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; without"+
+			" routing=\"true\", networkTTL=\"1\" keeps ActiveMQ's one hop\n", strings.Join(names, ", "))
 	}
 	return terminal.Text(t.String()) + remarks(setup)
 }
