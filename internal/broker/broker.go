@@ -365,7 +365,9 @@ func (b *Broker) Usage() inspect.Usage { return b.inspector.Usage() }
 func (b *Broker) TopicUses() []inspect.TopicUse { return b.inspector.TopicUses() }
 
 // RulesOf returns the settings that are in force for a destination, which need not exist.
-func (b *Broker) RulesOf(name message.Destination) inspect.Rules { return b.inspector.RulesOf(name) }
+func (b *Broker) RulesOf(name message.Destination) inspect.Rules {
+	return b.inspector.RulesOf(name)
+}
 
 // UseOfTopic describes one topic, which need not exist.
 func (b *Broker) UseOfTopic(name message.Destination) inspect.TopicUse {

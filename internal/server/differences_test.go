@@ -74,7 +74,8 @@ func TestAMissingCompositeIsTheCauseOfWaitingMessages(t *testing.T) {
 	a.bridgeTo(c, `duplex="true"`, "")
 	c.send(operate.SendRequest{Destination: "orders"})
 	text := c.shows(`"broker":"c","count":1,"reason":"RULE_MISSING"`, c.locate("orders"))
-	if !strings.Contains(text, "to queue://audit with selector #") || strings.Contains(text, "secret") {
+	hasTarget := strings.Contains(text, "to queue://audit with selector #")
+	if !hasTarget || strings.Contains(text, "secret") {
 		t.Errorf("the answer must name the targets without their selectors: %s", text)
 	}
 }
