@@ -1,11 +1,6 @@
 package config
 
-import (
-	"cmp"
-	"strings"
-
-	"hopwire/internal/domain/network"
-)
+import "strings"
 
 // Clients is the operator's answer to the question which brokers a client may use. The brokers
 // cannot find that out, because one client that moves sends the same frames as two clients with one
@@ -23,14 +18,6 @@ const ClientsVariable = "HOPWIRE_CLIENTS"
 
 // HasSeparateSites reports whether a client id on another broker is another client's.
 func (b *Broker) HasSeparateSites() bool { return b.Clients == OwnBroker && !b.RoamingClients }
-
-// Answer returns the answer that the broker compares with those of its peers.
-func (b *Broker) Answer() network.Answer {
-	if b.HasRoamingAttribute {
-		return ""
-	}
-	return cmp.Or(network.Answer(b.Clients), network.NoAnswer)
-}
 
 // clients returns the answer from the options, or else from the environment.
 func (b *builder) clients(at Pos) Clients {

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/netio/transport"
@@ -97,7 +98,7 @@ func Broker(c *config.Broker, capacity DiskCapacity, id message.BrokerID,
 		LastRun:                c.LastRun,
 		RoamingClients:         c.RoamingClients,
 		SeparateSites:          c.HasSeparateSites(),
-		Answer:                 c.Answer(),
+		Answer:                 answerOf(c),
 		FollowDurable:          c.FollowDurable,
 		RejectDurableConsumers: c.RejectDurableConsumers,
 		OfflineDurableTimeout:  c.OfflineDurableTimeout,
@@ -331,4 +332,15 @@ func checkPeer(u *config.URI) error {
 	}
 	_, err = wire.OfferOf(o.WireFormat)
 	return err
+}
+
+// answerOf returns the answer for --clients that a broker compares with those of its peers.
+func answerOf(c *config.Broker) network.Answer {
+	switch {
+	case c.HasRoamingAttribute:
+		return ""
+	case c.Clients == "":
+		return network.NoAnswer
+	}
+	return network.Answer(c.Clients)
 }
