@@ -263,8 +263,9 @@ func offlineFix(sub *dest.Durable) string {
 	}
 	if sub.SeenOn != "" {
 		return "its client id has connected to broker " + sub.SeenOn + "; " +
-			message.ClientsUnknown.Releases() + " (if nobody needs these messages, " +
-			removeCommand(sub) + " deletes the subscription)"
+			message.ClientsUnknown.Releases() + " (hopwire list namesakes counts the messages that" +
+			" nobody has consumed; unless the client id belongs to another site, " + removeCommand(sub) +
+			" deletes the subscription with all its messages)"
 	}
 	return "reconnect the durable subscriber (if it is gone for good, " + removeCommand(sub) +
 		" deletes the subscription with its messages)"
