@@ -51,6 +51,8 @@ type Durable struct {
 	// MayBeAbandoned means that the subscriber on SeenOn may be this one, after a restart.
 	MayBeAbandoned bool
 	History        History // nil unless it follows its subscriber
+	// Added, if not nil, is called with each message that is added, while that is being written.
+	Added func(*message.Message)
 	// Frozen is set while its messages are being put in order. It gets nothing that is published.
 	Frozen  bool
 	Copying bool // see CopyBacklog

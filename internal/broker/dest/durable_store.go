@@ -152,6 +152,9 @@ func (s *Durable) added(e *queue.Entry, log *journal.LogPut, w journal.Waiter) {
 	d := s.Dest
 	d.reserve(e.Seq)
 	d.charge(e)
+	if s.Added != nil {
+		s.Added(e.Message)
+	}
 	if log == nil {
 		d.r.Temp.checkLimit(d)
 		return

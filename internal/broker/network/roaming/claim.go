@@ -77,6 +77,9 @@ type Claim struct {
 	Age time.Duration `json:"age,omitempty"`
 	// Native means that the session was created before its broker could move sessions.
 	Native bool `json:"native,omitempty"`
+	// Doubted, if not 0, is when an MQTT client id was marked because it may belong to two devices.
+	// Such a claim has no ConnectTime. Its State is Offline, or Left if the session has ended.
+	Doubted ConnectTime `json:"doubted,omitempty"`
 	// TakesPreviews means that the claiming broker can take single filters of an MQTT session.
 	// IsSeparate means that it has a session with filters of its own, which has never moved.
 	TakesPreviews bool `json:"previews,omitempty"`
@@ -153,8 +156,8 @@ func (c *Claim) copyPath() []message.BrokerID {
 }
 
 func (c *Claim) valid() bool {
-	return c.ClientID != "" && c.ConnectTime.Valid() && c.Born.Valid() && c.Namesake.Valid() &&
-		len(c.copyPath()) <= maxHops &&
+	return c.ClientID != "" && c.ConnectTime.Valid() && c.Born.Valid() && c.Doubted.Valid() &&
+		c.Namesake.Valid() && len(c.copyPath()) <= maxHops &&
 		slices.Contains([]State{Connecting, Connected, Offline, Left, Ended}, c.State)
 }
 

@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -28,8 +29,13 @@ type lineage struct {
 	// Pinned means that the session never moves, because the connector has allowLinkStealing=false or
 	// the client has no id of its own.
 	Pinned bool `json:"pinned,omitempty"`
-	// ApartUntil, in ms since the epoch, keeps the session here, as two devices share its client id.
-	ApartUntil int64 `json:"apartUntil,omitempty"`
+	// Doubted, if not 0, is when the client id of an MQTT session was marked; see device_namesake.go.
+	// ApartUntil, in ms since the epoch, is then distant. It keeps the session here after a rollback.
+	Doubted    roaming.ConnectTime `json:"doubted,omitempty"`
+	ApartUntil int64               `json:"apartUntil,omitempty"`
+	// SharedUntil is the latest time at which an MQTT client may have consumed from a namesake, in ms
+	// since the epoch. Older messages get the DUP flag.
+	SharedUntil int64 `json:"sharedUntil,omitempty"`
 
 	// Merged is the highest connect time of a session whose subscriptions this one has taken.
 	Merged roaming.ConnectTime `json:"merged,omitempty"`
@@ -77,6 +83,7 @@ type claim struct {
 	incomplete bool                // a broker has objected, or has not answered
 	hasMoved   bool                // the client id has moved before
 	isAnyAway  bool                // a neighbour of another broker is away
+	doubted    roaming.ConnectTime // when another broker has marked the client id, or 0
 
 	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil
 	kept      []*sessionState // the session states that stand for kept messages
@@ -126,7 +133,7 @@ func (t *table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 	if x := t.claims[clientID]; x != nil {
 		return x.Claim, true
 	}
-	if s := t.byClientID[clientID]; s != nil && s.roams() {
+	if s := t.byClientID[clientID]; s != nil && !s.header.Pinned {
 		c = s.claim()
 		held = true
 	}
@@ -145,16 +152,20 @@ func (t *table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 	return c, true
 }
 
-// roams reports whether the session takes part in the network.
-func (s *session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.header.ClientID) }
+// roams reports whether the session may move.
+func (s *session) roams() bool { return !s.header.Pinned && !s.header.isMarked() }
 
 func (s *session) claim() roaming.Claim {
 	h := &s.header
 	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline,
-		ConnectTime: h.latest(), Born: h.Born, Native: h.native(), Will: s.client.willTopic(),
-		Namesake: h.claimedNamesake()}
+		ConnectTime: h.latest(), Born: h.Born, Native: h.native() && !h.Provisional,
+		Will: s.client.willTopic(), Namesake: h.claimedNamesake()}
 	if h.ConnectTime == 0 { // the session was stored by a release without connect times
-		c.Login = h.User
+		c.Login = cmp.Or(h.Login, h.User)
+	}
+	if h.isMarked() { // without a connect time, the claim can move or end no session
+		return roaming.Claim{ClientID: c.ClientID, Login: c.Login, State: roaming.Offline,
+			Native: c.Native, Doubted: h.Doubted}
 	}
 	s.t.describeForPreviews(&c, s)
 	if h.Failover != nil && s.t.rt.SeparateSites {
@@ -174,7 +185,7 @@ func (s *session) claim() roaming.Claim {
 // same, and the bridges' users must be allowed to read all that the session subscribes to.
 func (t *table) sessionFor(clientID, login string, from roaming.Route) *session {
 	s := t.byClientID[clientID]
-	if s == nil || !s.roams() || s.header.Provisional || s.claim().Login != login {
+	if s == nil || s.header.Pinned || s.header.Provisional || s.claim().Login != login {
 		return nil
 	}
 	for _, sub := range s.Subscriptions() {

@@ -136,6 +136,7 @@ func (s *Subscription) portable() *Subscription {
 	sub := new(*s)
 	sub.Parts = nil
 	sub.Made = 0
+	sub.Copies = nil
 	sub.Reads = nil
 	sub.KeepQueue = false
 	return sub

@@ -31,6 +31,7 @@ type Device struct {
 	probe   *probe // tests whether the current connection is alive; may be nil
 	// twin is the broker of another device with this client id, or "" if none is known.
 	twin        message.BrokerID
+	marking     marking
 	lacksExpiry bool // of the latest Request
 }
 
@@ -55,6 +56,9 @@ func (s *Device) SubscriptionCount() int { return len(s.subscriptions) }
 // Subscribe adds a subscription. It may replace one with the same filter, provided that the old one
 // has the same Durable and Queue or has neither.
 func (s *Device) Subscribe(sub *Subscription) {
+	if s.t.rt.Stopping() && sub.ownsDurable() && s.durable(sub.Durable) == nil {
+		return // the broker has ignored the consumer, and will not confirm the SUBSCRIBE
+	}
 	s.noteSite(sub)
 	old := s.subscriptions[sub.Filter]
 	isNewDurable := s.subscribe(sub)
@@ -63,6 +67,11 @@ func (s *Device) Subscribe(sub *Subscription) {
 	}
 	if isNewDurable {
 		s.takeNeighboursBacklog(sub.Filter)
+	}
+	if s.header.isMarked() && sub.ownsDurable() && (old == nil || !old.ownsDurable()) {
+		s.awaitCopies(s.subscriptions[sub.Filter])
+		s.durable(sub.Durable).MarkSharedUntil(s.t.rt.Wall())
+		s.tellNamesakes(0)
 	}
 }
 
@@ -124,24 +133,40 @@ func (s *Device) willTopic() uint64 {
 func (s *Device) ended() {
 	s.PacketIDs.forgetAll()
 	s.publishWill()
+	if c := s.claim(); c.Doubted != 0 { // a namesake may be the only session now
+		c.State = roaming.Left
+		s.t.network.Flood(c, nil)
+	}
 }
 
 // judge answers another broker's claim to the session.
 func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
-	switch h := &s.header; {
+	h := &s.header
+	if c.Native && h.native() && !h.isMarked() {
+		s.meetImported(from)
+	}
+	if v := s.identify(c); v != same {
+		if v == unknown {
+			s.answerNamesake(c, from)
+		}
+		answered()
+		return
+	}
+	if c.State != roaming.Ended && s.suspectsTwin(c, from) {
+		s.probeForTwin(c, from, answered)
+		return
+	}
+	s.marking.cleanStart = max(s.marking.cleanStart, c.Born)
+	if h.isMarked() {
+		s.unmark()
+	}
+	switch {
 	case c.State == roaming.Ended:
 		hasConnectedSince := s.conn != nil || h.latest() > c.ConnectTime
 		if !hasConnectedSince && !s.mayBeOtherDevice(c, from) {
 			s.DropWill()
 			s.t.end(s.session)
 		}
-	case c.Native && h.native():
-		// Both sessions were created before sessions could move, when two devices could share an id.
-		s.t.setApart(c.ClientID)
-		s.send(from, sessionMessage{Apart: true})
-	case s.suspectsTwin(c, from):
-		s.probeForTwin(c, from, answered)
-		return
 	case h.yieldsTo(c):
 		s.giveUp(c, from, answered)
 		return
@@ -154,6 +179,9 @@ func (s *Device) judge(c *roaming.Claim, from roaming.Route, answered func()) {
 func (s *Device) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	h := &s.header
 	rounds := s.nextRound(to)
+	if h.native() && c.State != roaming.Connecting { // the later session has grown up beside this one
+		s.flagBacklog()
+	}
 	s.closeForSuccessor()
 	s.previews.all = nil // the later connection gets previews of its own
 	loop.Stop(&s.previews.timer)
@@ -224,7 +252,7 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	}
 	mustSubscribe := s.openPreviews(cl, before)
 	isAnyAway := cl.incomplete || cl.isAnyAway || s.t.network.Directory().AnyAway()
-	s.MayLackHistory = cl.TakesPreviews && s.roams() && isAnyAway
+	s.MayLackHistory = s.roams() && isAnyAway
 	inNetwork := s.t.network.Joined() || s.header.Merged != 0
 	if inNetwork && s.hasQoS2() {
 		s.PacketIDs.scatter()

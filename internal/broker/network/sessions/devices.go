@@ -105,7 +105,6 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 		s = nil
 	}
 	if present = s != nil; present {
-		loop.Stop(&s.expiry)
 		s.settleWill(c)
 	} else {
 		if r.Expiry > 0 && len(t.byClientID) >= MaxSessions {
@@ -114,6 +113,10 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 		}
 		s = asDevice(t.create(c.ClientID))
 	}
+	if claim.doubted > claim.Born {
+		s.mark(claim.doubted)
+	}
+	loop.Stop(&s.expiry)
 	if r.LacksExpiry && !present && t.unkept.take(c.ClientID) {
 		t.reportUnkept(c)
 	}
@@ -124,6 +127,12 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	s.header.OfflineSince = 0
 	s.header.User = c.Permissions.User()
 	delete(t.claims, c.ClientID)
+	if s.header.isMarked() {
+		claim.states = nil // their sessions are about to be marked too
+		s.flagBacklog()
+		s.tellNamesakes(0)
+	}
+	hadNoLogin := present && s.header.ConnectTime == 0 && claim.Login != ""
 	present = s.connect(claim, present)
 	// The wait for the other brokers is no sign of life. If it counted, this connection's retained
 	// will would replace what the device has published over a later connection during that wait.
@@ -132,6 +141,9 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	s.setWill(r.Will, send)
 	s.save()
 	s.reviewConnect(claim)
+	if hadNoLogin && s.roams() { // for followLogin
+		t.network.Flood(s.claim(), nil)
+	}
 	return s, present, nil
 }
 
@@ -158,6 +170,10 @@ func (t *Devices) connectionClosed(c *conn.Conn) {
 	s.header.OfflineSince = t.rt.Wall()
 	s.save()
 	t.scheduleExpiry(s)
+	asDevice(s).tellNamesakes(0) // they may get their copies now
+	if s.previews.timer != nil && !c.Lost && s.header.Expiry > 0 {
+		asDevice(s).takeAllAfter(0) // the device has said goodbye, and has subscribed to nothing
+	}
 }
 
 // messagesDeleted ends a subscription whose durable subscription or queue was deleted, for example
@@ -220,7 +236,9 @@ func (t *Devices) Roams() bool { return t.network.Joined() }
 // returns true, Open should wait for ready, which is called in a later event unless the connection
 // closes first.
 func (t *Devices) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
-	if !t.network.Joined() || t.isApart(c.ClientID) {
+	s := asDevice(t.byClientID[c.ClientID])
+	resumesNamesake := s != nil && s.header.isMarked() && s.header.Expiry > 0 && !r.CleanStart
+	if !t.network.Joined() || resumesNamesake {
 		return false
 	}
 	x := t.newClaim(c, r)
@@ -228,7 +246,7 @@ func (t *Devices) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
 		return false
 	}
 	t.claims[c.ClientID] = x
-	if s := asDevice(t.byClientID[c.ClientID]); s != nil && s.wasOvertaken(c) {
+	if s != nil && s.roams() && s.wasOvertaken(c) {
 		x.lost = true
 		return false
 	}
@@ -255,7 +273,8 @@ func (t *Devices) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
 func (t *Devices) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	t.noteClaim(c, from)
 	t.noteRival(c)
-	isAsked := c.State == roaming.Connecting && c.TakesPreviews && from.MayJoinTwins
+	t.followLogin(c)
+	isAsked := c.State == roaming.Connecting && from.MayJoinTwins
 	if isAsked && t.network.Directory().AnyAway() {
 		t.send(from, sessionMessage{ClientID: c.ClientID, Login: c.Login, AnyAway: true})
 	}
@@ -275,8 +294,15 @@ func (t *Devices) OnSessionMessage(text []byte, from roaming.Route) (valid bool)
 	if m == nil {
 		return valid
 	}
+	if m.Namesake != nil || m.Apart || m.Copies != nil {
+		if m.Namesake != nil && !m.Namesake.Doubted.Valid() {
+			return false
+		}
+		t.onNamesakeMessage(m, from)
+		return true
+	}
 	if !t.outlivesBrokers() { // devices move between brokers with and without the setting
-		m.stripListing()
+		m.stripRun()
 	}
 	switch st := m.earlyState(); {
 	case st == nil:
@@ -294,7 +320,7 @@ func (t *Devices) OnSessionMessage(text []byte, from roaming.Route) (valid bool)
 func (t *Devices) hasRoomFor(m *sessionMessage, from roaming.Route) bool {
 	s := t.byClientID[m.ClientID]
 	isFull := s == nil && len(t.byClientID) >= MaxSessions
-	return !isFull && !t.isApart(m.ClientID) && t.sessionFor(m.ClientID, m.Login, from) == s
+	return !isFull && t.sessionFor(m.ClientID, m.Login, from) == s
 }
 
 // Restore recreates the sessions from a store's records, which must be sorted by key. The
@@ -306,6 +332,7 @@ func (t *Devices) Restore(records []store.Record) {
 	for _, s := range append(stored, t.adopt()...) {
 		asDevice(s).resumeBacklogs()
 		s.resume()
+		asDevice(s).restoreMark()
 	}
 }
 

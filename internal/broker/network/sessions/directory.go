@@ -213,10 +213,10 @@ func (s *session) announceAll() {
 	}
 }
 
-// announceChange lists the subscriptions again after a change of the header. Only with
-// roamingClients do listings contain such fields.
+// announceChange lists the subscriptions again after a change of the header, if listings contain
+// such fields.
 func (s *session) announceChange() {
-	if s.t.outlivesBrokers() {
+	if s.t.listsInFull() {
 		s.announceAll()
 	}
 }
@@ -226,7 +226,7 @@ func (s *session) holdsMessage(sub *Subscription) []byte {
 	x := &holds{Topic: sub.Topic, Group: sub.group(), ConnectTime: h.ConnectTime, Left: h.left(),
 		Gone: s.subscriptions[sub.Filter] == nil}
 	mayContinue := h.Expiry > 0 && !h.Provisional
-	if s.t.outlivesBrokers() && !x.Gone && mayContinue {
+	if s.t.listsInFull() && !x.Gone && mayContinue {
 		x.Subscribed = max(sub.ConnectTime, someTime)
 		x.Selector = sub.Selector
 		x.NoLocal = sub.NoLocal
@@ -419,14 +419,11 @@ func (d *directory) onMessage(m *sessionMessage, from roaming.Route) (valid bool
 	return true
 }
 
-// stripListing clears the fields of a listing that only a broker with roamingClients uses.
-func (m *sessionMessage) stripListing() {
+// stripRun clears the fields of a list that only a broker with roamingClients uses.
+func (m *sessionMessage) stripRun() {
 	if m.List != nil {
 		m.List.Run = 0
 		m.List.Number = 0
-	}
-	if h := m.Holds; h != nil {
-		*h = holds{Topic: h.Topic, Group: h.Group, ConnectTime: h.ConnectTime, Left: h.Left, Gone: h.Gone}
 	}
 }
 
@@ -587,8 +584,7 @@ func (d *directory) knows(peer message.BrokerID) bool { return d.peers[peer] != 
 // keptFor returns the network durable subscriptions that have the messages of a listing.
 func (d *directory) keptFor(l *listing) (all []*dest.Durable) {
 	name := d.peer(l.peer).Name
-	mayBeReplaced := name != "" && d.t.outlivesBrokers() &&
-		!d.t.network.IsKnown(l.peer)
+	mayBeReplaced := name != "" && d.mayContinue(l.peer) && !d.t.network.IsKnown(l.peer)
 	for _, s := range d.t.networkDurablesOn(l.Topic) {
 		if s.Metadata.Peer == l.peer || (mayBeReplaced && s.Metadata.PeerName == name) {
 			all = append(all, s)

@@ -15,7 +15,9 @@ import (
 
 // hasMoved reports whether the whole session has moved to or from this broker, which shows that its
 // client id belongs to one device.
-func (l *lineage) hasMoved() bool { return !l.Divided && (l.Merged != 0 || l.left()) }
+func (l *lineage) hasMoved() bool {
+	return !l.Divided && !l.Adopted && (l.Merged != 0 || l.left())
+}
 
 // describeForPreviews sets the fields of a claim by which other brokers decide to send previews.
 // s is the session that this broker has for the claim's client id, or nil.

@@ -42,6 +42,22 @@ func (s *subscriber) identify(c *roaming.Claim) verdict {
 	return unknown
 }
 
+// identify returns the verdict on another broker's claim to an MQTT session. MQTT demands unique
+// client ids, so the verdict is same until the id is marked (device_namesake.go). With own-broker
+// or followDevices="false", no claim crosses the link, and so every session is apart.
+func (s *Device) identify(c *roaming.Claim) verdict {
+	h := &s.header
+	switch {
+	case h.Pinned || s.claim().Login != c.Login:
+		return apart
+	case s.t.outlivesBrokers():
+		return same
+	case h.Doubted > c.Born, c.Doubted > s.lastCleanStart(): // a later clean start ends a mark
+		return unknown
+	}
+	return same
+}
+
 // needsProof reports whether only a repeated connection id proves that a subscriber has moved.
 func (t *table) needsProof() bool { return t.network.Scope() == roaming.Failover }
 

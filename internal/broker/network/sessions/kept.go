@@ -71,7 +71,7 @@ func (d *directory) hasBacklog(l *listing) bool {
 // canAnswerClaim reports whether a listing says enough to answer a claim with a session state. A
 // subscriber's claim names its subscription, but an MQTT claim does not, so the listing must.
 func (d *directory) canAnswerClaim(l *listing) bool {
-	return !d.t.isMQTT() || (d.t.outlivesBrokers() && l.Device.Filter != "")
+	return !d.t.isMQTT() || (d.mayContinue(l.peer) && l.Device.Filter != "")
 }
 
 // bySession groups the listings that form one session state: the filters that a session has had on
@@ -471,7 +471,7 @@ func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
 func (t *table) isOccupied(clientID, login string) bool {
 	s := t.byClientID[clientID]
 	if s == nil || !t.isMQTT() {
-		return t.isApart(clientID)
+		return false
 	}
 	return !s.roams() || s.header.Provisional || s.claim().Login != login
 }

@@ -55,7 +55,8 @@ func (h *holds) validForDevice() bool {
 // time matters only if another copy of the session may have an unsubscribe.
 func (s *session) outdatesListing(old, sub *Subscription) bool {
 	hasOtherOptions := s.deviceHolds(old) != s.deviceHolds(sub) || old.NoLocal != sub.NoLocal
-	return hasOtherOptions || (s.header.Unsettled && old.ConnectTime != sub.ConnectTime)
+	return hasOtherOptions ||
+		(s.t.outlivesBrokers() && s.header.Unsettled && old.ConnectTime != sub.ConnectTime)
 }
 
 func (l *listing) deviceSubscription() *Subscription {
@@ -98,6 +99,10 @@ func (s *Device) prepareCopy(l *listing, _ *dest.Kept) {
 	if s.perms == nil { // the device has not connected since this broker's start
 		l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
 	}
+	// Without roamingClients, a twin may have consumed the messages, or the history may be gone.
+	if !s.t.outlivesBrokers() && s.t.directory.isGone(l.peer) {
+		s.flagBacklog()
+	}
 }
 
 // connect takes over the states and the kept messages that a connect's claim has collected. It
@@ -107,6 +112,9 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 	before := *h
 	if s.t.outlivesBrokers() && !cl.pinned {
 		cl.kept = append(s.t.ownKeptStates(cl), cl.kept...)
+	}
+	if h.Adopted && !s.t.outlivesBrokers() {
+		h.Merged = 0 // the neighbours have merged their parts, but the device has not moved
 	}
 	present = s.succeed(cl, resumed)
 	if resumed && (h.Login != before.Login || h.Expiry != before.Expiry) {

@@ -94,7 +94,7 @@ func (d *directory) reviewLater(peer message.BrokerID) {
 }
 
 func (d *directory) markDue(peer message.BrokerID) bool {
-	if !d.t.outlivesBrokers() || d.peers[peer] == nil {
+	if d.peers[peer] == nil || !d.mayContinue(peer) {
 		return false
 	}
 	d.review.due[peer] = true

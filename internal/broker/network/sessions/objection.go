@@ -31,6 +31,11 @@ func (t *table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 		return true
 	}
 	s := t.byClientID[c.ClientID]
+	if c.Doubted != 0 { // the mark ends only if no other session is left
+		cl := t.claims[c.ClientID]
+		isConnecting := cl != nil && cl.Login == c.Login
+		return isConnecting || (s != nil && !s.header.Pinned && s.claim().Login == c.Login)
+	}
 	if s == nil || !s.header.left() || s.header.Login != c.Login {
 		return false
 	}
@@ -125,7 +130,7 @@ func (s *session) hasOwnObjection() bool {
 // reviewConnect decides from the echo of a connect whether the session is unsettled.
 func (s *session) reviewConnect(x *claim) {
 	h := &s.header
-	if !s.Stored() || !s.roams() || s.isOnlyCopy {
+	if !s.Stored() || h.Pinned || s.isOnlyCopy {
 		return
 	}
 	incomplete := x.incomplete || s.hasOwnObjection()

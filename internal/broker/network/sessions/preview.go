@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"slices"
+	"time"
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/network/roaming"
@@ -17,8 +18,9 @@ import (
 //	device -> b  SUBSCRIBE
 //	b -> a       pull      only if the preview has that filter; a leaves with the pulled filters
 //
-// A device that subscribes to nothing relies on its session, and gets all filters. Once all filters
-// have moved, the client id is taken for one device, and its later moves need no preview.
+// A device that subscribes to nothing, for subscribeTime or until its DISCONNECT, relies on its
+// session, and gets all filters. Once all filters have moved, the client id is taken for one
+// device, and its later moves need no preview.
 
 // previews is what a session knows of the older sessions of its client id that have not left.
 type previews struct {
@@ -211,7 +213,13 @@ func (s *Device) awaitSubscriptions() {
 	if !isUndecided || len(s.previews.all) == 0 || s.previews.timer != nil {
 		return
 	}
-	s.previews.timer = s.t.rt.After(subscribeTime, func() {
+	s.takeAllAfter(subscribeTime)
+}
+
+// takeAllAfter moves all filters here after a time, unless the device has named a filter by then.
+func (s *Device) takeAllAfter(wait time.Duration) {
+	loop.Stop(&s.previews.timer)
+	s.previews.timer = s.t.rt.After(wait, func() {
 		s.previews.timer = nil
 		if s.isHere() && s.roams() && len(s.subscriptions)+len(s.history.ended) == 0 {
 			s.takeAll()

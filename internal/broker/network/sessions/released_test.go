@@ -80,3 +80,14 @@ func TestPreviewsAndDividedSessionsKeepTheirBytes(t *testing.T) {
 	golden.JSON[sessionMessage](t, `{"clientId":"D",
 		"offer":{"stamp":2, "preview":true, "moved":true}, "away":true}`)
 }
+
+func TestMarkedSessionsKeepTheirBytes(t *testing.T) {
+	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "doubted":1,
+		"apartUntil":9223372036854775807, "sharedUntil":2}`)
+	golden.JSON[Subscription](t, `{"filter":"a", "qos":1, "topic":"a", "copies":{"began":1,
+		"sent":[{"broker":"ID:b", "began":1, "until":2, "from":3, "into":4,
+			"position":[5,0,0,0,0,0,0,0,0,0,0]}]}}`)
+	golden.JSON[sessionMessage](t, `{"clientId":"D",
+		"namesake":{"doubted":1, "used":2, "offers":{"a":3}},
+		"copies":{"a":{"began":3, "to":{"id":4, "key":5}, "peers":["ID:b"]}}}`)
+}

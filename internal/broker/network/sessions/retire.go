@@ -21,7 +21,7 @@ import (
 //   - A broker with Config.LastRun yields each subscription: it asks a neighbour to adopt it.
 //   - When a broker is retired or replaced, its neighbours adopt what it has listed, with the
 //     messages that they have kept. Their claims then leave one of these sessions, as after a
-//     partition.
+//     partition. For MQTT sessions this needs no roamingClients.
 //
 // The new connect time is only just above the old one, so that any later connection keeps the
 // session.
@@ -117,12 +117,18 @@ func (t *table) adoptOffline(cl *claim, latest *sessionState) {
 	t.network.Flood(s.claim(), nil)
 }
 
+// mayContinue reports whether this broker may continue the sessions that a neighbour has listed.
+// Without roamingClients, that holds only for MQTT, and only if the neighbour's store is gone.
+func (d *directory) mayContinue(peer message.BrokerID) bool {
+	return d.t.outlivesBrokers() || (d.t.isMQTT() && d.isGone(peer))
+}
+
 // adoptFrom continues the subscriptions of a neighbour that will not return with them.
 func (t *table) adoptFrom(peer message.BrokerID) {
-	if !t.outlivesBrokers() || t.rt.Stopping() {
+	d := &t.directory
+	if !d.mayContinue(peer) || t.rt.Stopping() {
 		return
 	}
-	d := &t.directory
 	if p := d.peers[peer]; p != nil && p.Outdated && d.isAbsent(peer) &&
 		t.network.Directory().Peer(peer).Cause == network.LongAway {
 		d.forget(peer) // the peer has been heard of since its list, and serves its subscribers itself
@@ -138,7 +144,7 @@ func (t *table) adoptFrom(peer message.BrokerID) {
 	all := d.listingsOf(peer)
 	for _, listings := range bySession(all) {
 		listings = slices.DeleteFunc(listings, func(l *listing) bool {
-			return l.Subscribed == 0 || l.isBeingCopied() || !d.isKept(l)
+			return l.Subscribed == 0 || l.isBeingCopied() || !d.isKept(l) || t.mayBeOfOtherDevice(l)
 		})
 		if len(listings) == 0 || !t.adoptListings(listings) {
 			continue
@@ -153,6 +159,13 @@ func (t *table) adoptFrom(peer message.BrokerID) {
 			Count: int64(len(adopted)), Text: fmt.Sprintf("this broker continues %s that %s has had, such"+
 				" as %s", plural.Of(len(adopted), "durable subscription"), d.peer(peer).Name, adopted[0])})
 	}
+}
+
+// mayBeOfOtherDevice applies the rule of the first move (preview.go) to a listing: a session here
+// that has never moved takes only the filters that it has itself.
+func (t *table) mayBeOfOtherDevice(l *listing) bool {
+	s := t.byClientID[l.ClientID]
+	return s != nil && s.claim().IsSeparate && s.subscriptions[l.Device.Filter] == nil
 }
 
 // mayAdopt reports whether this broker can adopt subscriptions: it has a store, and allows them.

@@ -106,6 +106,8 @@ type Subscription struct {
 	// Sites are the latest brokers on which an MQTT client has subscribed to Filter. They tell apart
 	// the subscriptions of two devices that share a client id.
 	Sites []site `json:"sites,omitempty"`
+	// Copies is nil unless an MQTT session has been marked, and Durable is its own.
+	Copies *filterCopies `json:"copies,omitempty"`
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while the client
@@ -169,10 +171,11 @@ func (s *session) set(sub *Subscription) {
 	if old != nil {
 		sub.Parts = old.Parts
 		sub.Made = old.Made
+		sub.Copies = old.Copies
 	}
 	isNew := old == nil || old.Durable == ""
-	isListedInFull := s.t.isMQTT() && s.t.outlivesBrokers() && sub.Durable != ""
-	if isNew && isListedInFull {
+	isListedInFull := s.t.isMQTT() && sub.Durable != ""
+	if isNew && isListedInFull && s.t.outlivesBrokers() {
 		sub.Made = s.t.directory.nextMade()
 	}
 	s.store(sub)

@@ -35,7 +35,7 @@ type sessionMessage struct {
 	// session (retire.go). Both are sent before the session moves.
 	Kept     *sessionState `json:"kept,omitempty"`
 	Yield    *sessionState `json:"yield,omitempty"`
-	Apart    bool          `json:"apart,omitempty"` // the client id belongs to different devices
+	Apart    bool          `json:"apart,omitempty"` // the MQTT client id must be marked
 	AnyAway  bool          `json:"away,omitempty"`  // answers a connect: a neighbour is away
 	Fragment *fragment     `json:"fragment,omitempty"`
 	// Holds is one listing for a neighbour's directory. List begins or ends the list of all sessions.
@@ -50,6 +50,9 @@ type sessionMessage struct {
 	Copied      *copyEnd     `json:"copied,omitempty"`
 	// DistantUse tells a spoke of the namesakes that its claims do not reach (subscriber_distant.go).
 	DistantUse *distantUse `json:"distantUse,omitempty"`
+	// Namesake is the report of a marked MQTT session. Copies answers its offers, by filter.
+	Namesake *namesakeReport        `json:"namesake,omitempty"`
+	Copies   map[string]copyRequest `json:"copies,omitempty"`
 }
 
 // earlyState returns Kept or Yield, or nil if neither is set.

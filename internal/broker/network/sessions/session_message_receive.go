@@ -42,6 +42,9 @@ func (t *table) onMessage(m *sessionMessage, from roaming.Route) (valid bool) {
 	if t.takesNoPart() {
 		return true
 	}
+	if s != nil && !s.roams() {
+		s = nil
+	}
 	if m.Pull != nil && t.outlivesBrokers() {
 		s = t.onKeptPull(m, from)
 	}
@@ -58,12 +61,6 @@ func (t *table) onMessage(m *sessionMessage, from roaming.Route) (valid bool) {
 	case s == nil && cl == nil:
 	case m.AnyAway && cl != nil:
 		cl.isAnyAway = true
-	case m.Apart:
-		t.setApart(m.ClientID)
-		if s != nil {
-			asDevice(s).twin = from.Broker()
-			asDevice(s).partFromTwin()
-		}
 	case m.State != nil:
 		m.State.from = from
 		t.onState(m.State, cl, s)

@@ -68,7 +68,6 @@ type table struct {
 	whyRemoved string
 
 	claims     map[string]*claim // by client id
-	twins      map[string]int64  // until when a client id that two devices share does not move
 	byClientID map[string]*session
 	directory  directory
 	fragments  map[message.BrokerID][]byte // incomplete session messages, by sender
@@ -84,7 +83,7 @@ func newTable(d Deps, cfg Config, r records) *table {
 	t := &table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
 		handovers: d.Handovers, access: d.Access, advertise: d.Advertise, cfg: cfg, records: r,
 		claims: map[string]*claim{}, fragments: map[message.BrokerID][]byte{},
-		twins: map[string]int64{}, byClientID: map[string]*session{}, groups: map[string]*group{}}
+		byClientID: map[string]*session{}, groups: map[string]*group{}}
 	t.directory = newDirectory(t)
 	d.Network.Directory().Retired.Add(func(p network.KnownPeer) { t.adoptFrom(p.ID) })
 	if cfg.LastRun && t.outlivesBrokers() {
@@ -95,6 +94,9 @@ func newTable(d Deps, cfg Config, r records) *table {
 
 // outlivesBrokers reports whether a session is independent of its last broker (roamingClients).
 func (t *table) outlivesBrokers() bool { return t.rt.Roaming }
+
+// listsInFull reports whether a listing has all that a neighbour needs to continue a subscription.
+func (t *table) listsInFull() bool { return t.outlivesBrokers() || t.isMQTT() }
 
 // isMQTT is false for the table of Subscribers. Use it only for rules that apply where there may be
 // no session, above all in the directory. Any other difference belongs in the interface client.

@@ -33,7 +33,6 @@ func (s *session) takeOver(x *claim, resumed bool) (merged []*sessionState, last
 	h.Born = x.Born
 	h.Native = x.Native
 	h.Pinned = x.pinned
-	h.ApartUntil = max(h.ApartUntil, s.t.twins[x.ClientID])
 	h.Follows = 0
 	h.Taken = false
 	if !resumed && s.t.network.Joined() {

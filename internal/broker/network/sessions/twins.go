@@ -6,7 +6,6 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/audit"
-	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 )
@@ -27,10 +26,7 @@ const (
 	// Two devices with one id are also suspected if the old connection sends a packet this long after
 	// a newer connection has opened.
 	twinMargin = 5 * time.Second
-	// apartTime is how long the sessions of two devices that share a client id stay where they are.
-	apartTime = 24 * time.Hour
-	maxTwins  = 100_000
-	maxSites  = 8
+	maxSites   = 8
 	// subscribeTime is how long a device is given to subscribe to all of its filters again. After
 	// that, filters that only the other device with its client id has subscribed to are removed.
 	subscribeTime = 5 * time.Second
@@ -55,15 +51,20 @@ func streakOf(states []*sessionState) (streak takeoverStreak) {
 type probe struct {
 	id      uint16
 	rival   message.BrokerID
-	timer   loop.Timer // nil once the probe has ended
-	waiting []func()   // handle the claims that have caused the probe, when it ends
+	at      roaming.ConnectTime // the highest connect time of the claims
+	timer   loop.Timer          // nil once the probe has ended
+	waiting []func()            // handle the claims that have caused the probe, when it ends
 }
 
 // suspectsTwin reports whether a claim may be that of another device with the same client id.
 func (s *Device) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
 	probed := s.probe != nil && s.probe.timer == nil
 	switch {
-	case s.conn == nil || c.ConnectTime <= s.header.ConnectTime || probed:
+	case s.conn == nil || probed || s.t.outlivesBrokers():
+		return false
+	case s.header.isMarked(): // the claim's clean start ends the mark, unless this connection is alive
+		return true
+	case c.ConnectTime <= s.header.ConnectTime:
 		return false
 	case c.State == roaming.Connected:
 		silence := s.t.rt.Mono() - s.heard
@@ -92,8 +93,9 @@ func (s *Device) probeForTwin(c *roaming.Claim, from roaming.Route, answered fun
 		s.startProbe(c)
 		s.probe.rival = from.Broker()
 	}
+	s.probe.at = max(s.probe.at, c.ConnectTime)
 	s.probe.waiting = append(s.probe.waiting, func() {
-		if s.t.isApart(c.ClientID) {
+		if s.header.Doubted > c.ConnectTime {
 			s.send(from, sessionMessage{Apart: true})
 		}
 		s.devices.Claimed(c, from, answered)
@@ -129,34 +131,11 @@ func (s *Device) Completed(id uint16) {
 		return
 	}
 	loop.Stop(&p.timer)
-	s.t.setApart(s.header.ClientID)
+	s.probe = nil
+	s.mark(max(s.now(), s.t.network.ConnectTimeAfter(p.at)))
 	s.twin = p.rival
 	s.t.rt.Soon(p.end)
 	s.t.rt.Soon(s.partFromTwin)
-}
-
-func (t *table) isApart(clientID string) bool {
-	until := t.twins[clientID]
-	if s := t.byClientID[clientID]; s != nil {
-		until = max(until, s.header.ApartUntil)
-	}
-	return until != 0 && t.rt.Wall() < until
-}
-
-// setApart leaves the sessions of a client id where they are, for apartTime.
-func (t *table) setApart(clientID string) {
-	if len(t.twins) >= maxTwins {
-		clear(t.twins)
-	}
-	t.twins[clientID] = t.rt.Wall() + apartTime.Milliseconds()
-	if s := t.byClientID[clientID]; s != nil {
-		s.header.ApartUntil = t.twins[clientID]
-		s.put("", &s.header)
-	}
-	t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.LinkStolen, Of: clientID,
-		Text: "MQTT client id " + clientID + " seems to belong to different devices on this broker and" +
-			" on another, so for a day its session follows neither; give each device its own id, or set" +
-			` followDevices="false" on the network connector`})
 }
 
 // site stands for a broker. It is a checksum of the broker's id, which keeps a subscription small.
@@ -191,7 +170,7 @@ func (s *Device) noteSite(sub *Subscription) {
 // twinsFilters returns the subscriptions that were made only on the broker of the other device with
 // this client id.
 func (s *Device) twinsFilters() []*Subscription {
-	if s.twin == "" || !s.t.isApart(s.header.ClientID) {
+	if s.twin == "" || !s.header.isMarked() {
 		return nil
 	}
 	return slices.DeleteFunc(s.Subscriptions(), func(sub *Subscription) bool {
