@@ -10,6 +10,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/mqttraw"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
 
@@ -153,6 +154,54 @@ func moveBetweenVersions(t *testing.T, p *pair) {
 	p.heal()
 	for i, home := range p.both() {
 		streams[i].collect(t, resume(t, home, streams[i].name))
+	}
+}
+
+func TestProvenTwinsStayApartThroughAnUpgradeAndItsRollback(t *testing.T) {
+	need.Soak(t)
+	p := startPair(t, settings{}, true)
+	const id, common = "plc", "common"
+	first := subscribe(t, p.current, id, "own")
+	first.Subscribe(common, 1)
+	first.Leave()
+	second := subscribe(t, p.released, id, common)
+	first = mqttraw.Dial(t, mqttAddress(p.current))
+	first.Send(first.Connect(mqttraw.Login{ID: id, Resume: true}))
+	second.Send(mqttraw.Packet(mqttraw.PubComp, second.ExpectStart(mqttraw.PubRel, "")))
+	first.ExpectStart(mqttraw.ConnAck, "")
+	first.Subscribe(common, 1)
+	first.Leave()
+	second.Leave()
+
+	// Each twin gets a message, although the other twin connects while that message is waiting.
+	twins := []*stream{{name: common}, {name: common}}
+	checkTwins := func() {
+		p.awaitLink()
+		for _, b := range p.both() {
+			p.awaitSubscription(b, common)
+		}
+		publisher := mqttraw.Open(t, mqttAddress(p.current), mqttraw.Login{}, false)
+		for _, s := range twins {
+			must.OK(t, s.sendNext(func(body string) error {
+				if s == twins[0] { // both streams number their messages alike
+					publisher.Publish(mqttraw.QoS1, common, body)
+				}
+				return nil
+			}))
+		}
+		publisher.Leave()
+		for i, b := range p.both() {
+			twins[i].collect(t, resume(t, b, id))
+		}
+	}
+	checkTwins()
+	p.upgrade()
+	checkTwins()
+	for _, b := range p.both() {
+		b.Stop()
+		installRelease(t, b)
+		b.Restart()
+		checkTwins()
 	}
 }
 

@@ -189,7 +189,8 @@ func (s *Device) tellNamesakes(after time.Duration) {
 		m.telling = nil
 		doubted := s.header.Doubted
 		echoed := func(incomplete bool) {
-			if !incomplete && s.isHere() && s.header.Doubted == doubted && !s.hasOwnObjection() {
+			isAlone := !incomplete && !s.hasOwnObjection() && !s.isListedByNeighbour()
+			if isAlone && s.isHere() && s.header.Doubted == doubted {
 				s.unmark()
 			}
 		}
@@ -198,6 +199,18 @@ func (s *Device) tellNamesakes(after time.Duration) {
 			echoed(false)
 		}
 	})
+}
+
+// isListedByNeighbour reports whether a linked neighbour has a session with this client id. A
+// marked session of release 0.10.0 shows itself in no other way.
+func (s *Device) isListedByNeighbour() bool {
+	d := &s.t.directory
+	for _, l := range d.byClientID[s.header.ClientID] {
+		if l.Login == s.claim().Login && !d.isAbsent(l.peer) {
+			return true
+		}
+	}
+	return false
 }
 
 // answerNamesake answers a claim whose verdict is unknown.
