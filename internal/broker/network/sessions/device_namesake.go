@@ -109,7 +109,7 @@ func (t *Devices) followLogin(c *roaming.Claim) {
 	if s == nil || s.header.ConnectTime != 0 || s.claim().Login != "" {
 		return
 	}
-	// Another broker has let that user resume its own imported session. A connect may still be refused.
+	// That user has resumed an imported session on another broker. A connect may still be refused.
 	hasResumed := c.Native && c.State != roaming.Connecting
 	// Any user could resume the session here, and the claim takes nothing from a second device.
 	isHarmless := !t.access.Enabled() && (s.header.isMarked() || t.outlivesBrokers())
