@@ -83,6 +83,7 @@ type claim struct {
 	incomplete bool                // a broker has objected, or has not answered
 	hasMoved   bool                // the client id has moved before
 	isAnyAway  bool                // a neighbour of another broker is away
+	hasOffers  bool                // a marked session on another broker has filters
 	doubted    roaming.ConnectTime // when another broker has marked the client id, or 0
 
 	wanted    *Subscription   // in Subscribers: what the client subscribes to, or nil

@@ -257,7 +257,9 @@ func (s *Device) takeState(cl *claim, resumed bool) (present bool) {
 	if inNetwork && s.hasQoS2() {
 		s.PacketIDs.scatter()
 	}
-	if mustSubscribe {
+	// The last connection may have ended before its SUBSCRIBE. A marked id gets no filter without one.
+	lacksFilters := s.header.isMarked() && len(s.subscriptions) == 0 && (cl.hasOffers || cl.incomplete)
+	if mustSubscribe || (lacksFilters && !s.PacketIDs.hasOpenQoS2()) {
 		return false
 	}
 	// The session has filters of another device with this client id, and none that were subscribed

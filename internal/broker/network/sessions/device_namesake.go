@@ -239,6 +239,7 @@ func (t *Devices) onNamesakeMessage(m *sessionMessage, from roaming.Route) {
 		doubted = m.Namesake.Doubted
 	}
 	if cl != nil && cl.Login == m.Login && m.Copies == nil {
+		cl.hasOffers = cl.hasOffers || (m.Namesake != nil && len(m.Namesake.Offers) > 0)
 		cl.doubted = max(cl.doubted, cmp.Or(doubted, t.network.NextConnectTime(cl.ConnectTime)))
 	}
 	switch {

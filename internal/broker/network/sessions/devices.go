@@ -237,7 +237,9 @@ func (t *Devices) Roams() bool { return t.network.Joined() }
 // closes first.
 func (t *Devices) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
 	s := asDevice(t.byClientID[c.ClientID])
-	resumesNamesake := s != nil && s.header.isMarked() && s.header.Expiry > 0 && !r.CleanStart
+	// A marked session takes nothing over. One without filters asks whether its namesakes have some.
+	resumesNamesake := s != nil && s.header.isMarked() && s.header.Expiry > 0 && !r.CleanStart &&
+		len(s.subscriptions) > 0
 	if !t.network.Joined() || resumesNamesake {
 		return false
 	}
