@@ -96,7 +96,8 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 		return err
 	}
 	if c.isHTTPOff() && !c.servesJMX() {
-		options.HTTP = hopwire.HTTPOptions{} // no port needs the users, so they are not even read
+		// No port needs the users, so they are not even read.
+		options.HTTP = hopwire.HTTPOptions{NetworkConsole: c.NetworkConsole}
 	}
 	if options.JMX, err = c.jmxOptions(len(c.Files)); err != nil {
 		return err
@@ -197,6 +198,15 @@ func fileOf(arg string) (string, error) {
 	if config.IsBrokerURI(arg) {
 		return arg, nil
 	}
+	name, err := pathIn(arg)
+	if err != nil {
+		return "", err
+	}
+	return kong.ExpandPath(name), nil
+}
+
+// pathIn returns the path in a configuration argument as it is written, so it may be relative.
+func pathIn(arg string) (string, error) {
 	name, xbean := strings.CutPrefix(arg, "xbean:")
 	uri := xbean
 	switch scheme, rest, found := strings.Cut(name, ":"); {
@@ -222,7 +232,7 @@ func fileOf(arg string) (string, error) {
 		}
 		name = path
 	}
-	return kong.ExpandPath(name), nil
+	return name, nil
 }
 
 // checkConflicts rejects brokers that share a name, a store or a port.

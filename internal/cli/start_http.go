@@ -31,6 +31,8 @@ type httpFlags struct {
 	FileLimit string `name:"http-fileserver-limit" placeholder:"SIZE" help:"@startHTTPFileLimit"`
 
 	URL string `name:"http-public-url" env:"HOPWIRE_HTTP_PUBLIC_URL" placeholder:"URL" help:"@httpURL"`
+
+	NetworkConsole string `env:"HOPWIRE_NETWORK_CONSOLE" placeholder:"ADDRESS" help:"@networkConsole"`
 }
 
 // keyStorePasswordVariable holds the password of --http-key-store. As a flag, ps would show it.
@@ -41,7 +43,8 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	o := hopwire.HTTPOptions{FromFile: true, Users: f.Users, Realm: f.Realm, StockPasswords: f.Stock,
 		KeyStore: f.KeyStore, KeyStorePassword: os.Getenv(keyStorePasswordVariable),
 		KeyFile: f.KeyFile, Hosts: f.Hosts, PublicURL: f.URL, Messages: f.Messages,
-		MessageSessions: f.Sessions, FileServer: f.Files, Peers: f.Peers}
+		MessageSessions: f.Sessions, FileServer: f.Files, Peers: f.Peers,
+		NetworkConsole: f.NetworkConsole}
 	if f.FileLimit != "" {
 		o.FileServerLimit, _ = schema.ParseSize(f.FileLimit) // 0 if it is invalid
 		if o.FileServerLimit == 0 {
@@ -56,6 +59,9 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	switch {
 	case f.URL != "" && files > 1:
 		return o, command.UsageError("--http-public-url is the address of one broker; name one file")
+	case f.NetworkConsole != "" && files != 1:
+		return o, command.UsageError("--network-console needs its files beside the configuration; name" +
+			" one file")
 	case f.Users != "" && f.Realm != "":
 		return o, command.UsageError("--http-users and --http-realm exclude each other; a realm can" +
 			" have passwords too")
@@ -69,7 +75,8 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	case f.isHTTPOff():
 		// No HTTP port opens, but the JMX port may use these.
 		return hopwire.HTTPOptions{Users: o.Users, Realm: o.Realm, StockPasswords: o.StockPasswords,
-			KeyStore: o.KeyStore, KeyStorePassword: o.KeyStorePassword, KeyFile: o.KeyFile}, nil
+			KeyStore: o.KeyStore, KeyStorePassword: o.KeyStorePassword, KeyFile: o.KeyFile,
+			NetworkConsole: o.NetworkConsole}, nil
 	default:
 		o.Address = *f.HTTP
 	}

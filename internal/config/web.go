@@ -27,6 +27,18 @@ type Web struct {
 	PublicURL       string    // as --http-public-url, which replaces it
 }
 
+// NetworkConsoleVariable is the environment variable with the address of the network console. That
+// is a second HTTP port, which hopwire deploy adds without an edit to the configuration file.
+const NetworkConsoleVariable = "HOPWIRE_NETWORK_CONSOLE"
+
+// The files of the network console, which lie beside the configuration file.
+const (
+	NetworkConsoleKey   = "network-console.pem" // the host's certificate and its key
+	NetworkConsoleTrust = "network-console-ca.pem"
+	NetworkConsoleUsers = "network-console-users.properties"
+	NetworkConsolePeers = "network-console-peers.txt"
+)
+
 // WebFiles is the file server for blob messages.
 type WebFiles = jettyxml.FileServer
 

@@ -69,8 +69,8 @@ func (b *Broker) Users(ctx context.Context) (*operate.Users, error) {
 	for _, roster := range b.identities.rosters() {
 		addRoster(all, operate.ForClients, roster)
 	}
-	if b.http != nil {
-		login := b.http.options.Login
+	for _, port := range b.httpPorts() {
+		login := port.options.Login
 		first := len(all.Items)
 		for _, roster := range httpRosters(login, b.config.DemandsLogins()) {
 			addRoster(all, operate.ForHTTP, roster)

@@ -77,17 +77,19 @@ type Broker struct {
 	identities identities
 	control    *control.Server
 	http       *httpPort
-	jmx        *jmxPort
-	stopping   chan string   // receives the reason for a stop
-	transfer   chan string   // receives the member to which an operator hands over
-	failed     chan error    // receives the first failure of the store or the temp store
-	deposed    chan struct{} // closed when the master of a group has lost that role
-	events     *eventlog.Log
-	recent     eventlog.Recent
-	history    *recording
-	lapses     *lapses
-	machine    *machine.Meter
-	spans      *telemetry.Exporter // nil without OpenTelemetry
+	// networkConsole is the second HTTP port, or nil.
+	networkConsole *httpPort
+	jmx            *jmxPort
+	stopping       chan string   // receives the reason for a stop
+	transfer       chan string   // receives the member to which an operator hands over
+	failed         chan error    // receives the first failure of the store or the temp store
+	deposed        chan struct{} // closed when the master of a group has lost that role
+	events         *eventlog.Log
+	recent         eventlog.Recent
+	history        *recording
+	lapses         *lapses
+	machine        *machine.Meter
+	spans          *telemetry.Exporter // nil without OpenTelemetry
 
 	withdraw         func()       // stops announcing the ports; nil before they are open
 	announceFailures atomic.Int64 // how often announcing began to fail
@@ -182,11 +184,11 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 			b.machine.Close()
 		}
 	}()
-	if b.http, err = s.openHTTP(b, slave); err != nil {
+	if err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
 	if b.jmx, err = s.openJMX(ctx, b, slave); err != nil {
-		b.http.close()
+		b.closeHTTP()
 		return slave.end(err)
 	}
 	historyCopied := b.copyHistory(slave)
@@ -222,7 +224,13 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 
 func (b *Broker) closeManagementPorts() {
 	b.jmx.release()
-	b.http.close()
+	b.closeHTTP()
+}
+
+func (b *Broker) closeHTTP() {
+	for _, h := range b.httpPorts() {
+		h.close()
+	}
 }
 
 // assemble creates the loop, the core and the bridges on an open store. Nothing runs yet.
@@ -330,8 +338,10 @@ func (b *Broker) open() error {
 		b.reloader.catchUp(b.group.Context())
 	}
 	b.history.start(b.historySource())
-	if err := b.http.takeOver(controlSubject{b}); err != nil {
-		return err
+	for _, h := range b.httpPorts() {
+		if err := h.takeOver(controlSubject{b}); err != nil {
+			return err
+		}
 	}
 	if err := b.jmx.takeOver(b); err != nil {
 		return err
@@ -352,7 +362,9 @@ func (b *Broker) open() error {
 	}
 	b.relay.serve(b.listeners)
 	inProcess.Start()
-	b.http.markReady()
+	for _, h := range b.httpPorts() {
+		h.ready.Store(true)
+	}
 	b.jmx.markReady()
 	return nil
 }

@@ -16,8 +16,13 @@ func (b *Broker) consoleURL() operate.ConsoleURL {
 	if len(served) == 0 {
 		return ""
 	}
+	// The first port's PublicURL stays, because the wildcards in other brokers' files may rely on it.
+	public := ""
+	for _, h := range b.httpPorts() {
+		public = cmp.Or(public, h.plan.PublicURL)
+	}
 	// An address that is not valid gives no link. Check has refused an invalid PublicURL.
-	address, _ := operate.ParseConsoleURL(cmp.Or(b.http.plan.PublicURL, withHostName(served[0])))
+	address, _ := operate.ParseConsoleURL(cmp.Or(public, withHostName(served[0])))
 	return address
 }
 

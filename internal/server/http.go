@@ -65,17 +65,33 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 
 // openHTTP begins to serve a broker that has not opened its store yet. It must follow Check, which
 // reports the mistakes in the options and the files.
-func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
-	plan := s.servedHTTP()
-	if plan == nil {
-		return nil, nil
+func (s *Setup) openHTTP(b *Broker, waiting *slave) (err error) {
+	if plan := s.servedHTTP(); plan != nil {
+		b.http, err = s.openPort(b, waiting, plan, &s.options.HTTP, s.httpPeers(b.keys))
 	}
-	o := &s.options.HTTP
+	if err != nil {
+		return err
+	}
+	b.networkConsole, err = s.openNetworkConsole(b, waiting)
+	if err != nil {
+		b.http.close()
+	}
+	return err
+}
+
+// httpPorts returns the HTTP servers that the broker has.
+func (b *Broker) httpPorts() []*httpPort {
+	return slices.DeleteFunc([]*httpPort{b.http, b.networkConsole},
+		func(h *httpPort) bool { return h == nil })
+}
+
+func (s *Setup) openPort(b *Broker, waiting *slave, plan *config.Web, o *HTTPOptions,
+	peers allbrokers.Options) (_ *httpPort, err error) {
 	h := &httpPort{asked: o, plan: plan}
 	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows,
 		JMXDomain: s.config.JMX.Domain,
 		Messages:  plan.HasAPI || o.Messages || o.MessageSessions, MessageSessions: o.MessageSessions,
-		PublicURL: plan.PublicURL, Log: b.log, Peers: s.httpPeers(b.keys),
+		PublicURL: plan.PublicURL, Log: b.log, Peers: peers,
 		NotReady:  func() string { return h.notReady(b, waiting) },
 		NotLive:   func() string { return h.notLive(b) },
 		NoClients: func() string { return h.noClients(b, waiting) },
@@ -207,7 +223,11 @@ func (h *httpPort) listen(subject operate.Subject) (err error) {
 		h.server, err = web.Listen(subject, other)
 	}
 	if err != nil {
-		return message.Errorf(message.Unavailable, "HTTP: %w; choose another address with --http", err)
+		flag := "--http"
+		if h.asked.Address != "" && h.asked.Address == h.asked.NetworkConsole {
+			flag = config.NetworkConsoleVariable
+		}
+		return message.Errorf(message.Unavailable, "HTTP: %w; choose another address with %s", err, flag)
 	}
 	for _, url := range h.server.URLs() {
 		h.options.Log.Info("serving HTTP", "address", url, "login", h.plan.HasLogin())
@@ -217,9 +237,6 @@ func (h *httpPort) listen(subject operate.Subject) (err error) {
 
 // takeOver serves the broker that has opened its store.
 func (h *httpPort) takeOver(subject operate.Subject) error {
-	if h == nil {
-		return nil
-	}
 	if h.server != nil {
 		h.server.SetSubject(subject)
 		return nil
@@ -230,12 +247,6 @@ func (h *httpPort) takeOver(subject operate.Subject) error {
 		return nil
 	}
 	return err
-}
-
-func (h *httpPort) markReady() {
-	if h != nil {
-		h.ready.Store(true)
-	}
 }
 
 func (h *httpPort) close() {
@@ -249,9 +260,11 @@ func (h *httpPort) close() {
 }
 
 // HTTPURLs returns the addresses at which the broker serves HTTP.
-func (b *Broker) HTTPURLs() []string {
-	if b.http == nil || b.http.server == nil {
-		return nil
+func (b *Broker) HTTPURLs() (urls []string) {
+	for _, h := range b.httpPorts() {
+		if h.server != nil {
+			urls = append(urls, h.server.URLs()...)
+		}
 	}
-	return b.http.server.URLs()
+	return urls
 }

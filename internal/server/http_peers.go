@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/server/keystores"
 	"hopwire/internal/web"
 )
@@ -29,13 +31,7 @@ func (s *Setup) httpPeersFile() string {
 
 // httpPeers returns how the broker reaches the HTTP ports of other brokers for an operator.
 func (s *Setup) httpPeers(keys *keystores.Set) allbrokers.Options {
-	o := allbrokers.Options{File: s.httpPeersFile(), TLS: func(host string) (*tls.Config, error) {
-		stores, err := keys.Get(s.config.Broker().TLS)
-		if err != nil {
-			return nil, err
-		}
-		return tlsconfig.Client(stores.Credentials(), tlsconfig.Options{}, host).Config, nil
-	}}
+	o := allbrokers.Options{File: s.httpPeersFile(), TLS: peersTLS(keys, s.config.Broker().TLS)}
 	if plan, _, _ := s.httpPlan(); plan != nil { // Check reports a mistake
 		o.HasLogin = plan.HasLogin()
 		o.Encrypted = strings.HasPrefix(plan.PublicURL, "https:") ||
@@ -44,10 +40,30 @@ func (s *Setup) httpPeers(keys *keystores.Set) allbrokers.Options {
 	return o
 }
 
+func peersTLS(keys *keystores.Set, files keystore.Files) func(host string) (*tls.Config, error) {
+	return func(host string) (*tls.Config, error) {
+		stores, err := keys.Get(files)
+		if err != nil {
+			return nil, err
+		}
+		return tlsconfig.Client(stores.Credentials(), tlsconfig.Options{}, host).Config, nil
+	}
+}
+
+// socketPeers returns the peers for a command on the broker's own machine. They are those of the
+// network console, unless the operator has written a file of peers for the first port.
+func (s *Setup) socketPeers(keys *keystores.Set) allbrokers.Options {
+	_, missing := os.Stat(s.httpPeersFile())
+	if missing != nil && s.options.HTTP.NetworkConsole != "" {
+		return s.networkConsolePeers(keys)
+	}
+	return s.httpPeers(keys)
+}
+
 // socketAPI returns the JSON API for a control socket. It is built at its first request.
 func (x *slave) socketAPI(ctx context.Context, subject operate.Subject) http.Handler {
 	built := sync.OnceValue(func() http.Handler {
-		return web.ForSocket(ctx, subject, web.Options{Log: x.log, Peers: x.setup.httpPeers(x.keys)})
+		return web.ForSocket(ctx, subject, web.Options{Log: x.log, Peers: x.setup.socketPeers(x.keys)})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { built().ServeHTTP(w, r) })
 }

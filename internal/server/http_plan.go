@@ -64,6 +64,11 @@ type HTTPOptions struct {
 	// bytes; 0 means 1 GiB.
 	FileServer      string
 	FileServerLimit int64
+
+	// NetworkConsole is the address of a second port, written as Address is. That port has TLS, users
+	// and peers of its own, in the files network-console* beside the configuration file. None of the
+	// other options applies to it. If it cannot be served, the broker does not start.
+	NetworkConsole string
 }
 
 const (
@@ -230,7 +235,11 @@ func (s *Setup) servedHTTP() *config.Web {
 
 // HTTPURLs returns the addresses at which the broker will serve HTTP.
 func (s *Setup) HTTPURLs() (urls []string) {
-	if plan := s.servedHTTP(); plan != nil {
+	console, _ := s.networkConsolePlan() // Check reports a mistake
+	for _, plan := range []*config.Web{s.servedHTTP(), console} {
+		if plan == nil {
+			continue
+		}
 		for _, p := range plan.Ports {
 			urls = append(urls, p.URL())
 		}

@@ -279,6 +279,9 @@ func (s *Setup) Check() (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := s.networkConsolePlan(); err != nil {
+		return nil, err
+	}
 	aboutJMX, err := s.checkJMX()
 	if err != nil {
 		return nil, err

@@ -161,6 +161,8 @@ var flagHelp = map[string]string{
 		" Its group admins may change the broker, and viewers may read.",
 	"httpPeers": "A file with the HTTP addresses of the other brokers, to which --all-brokers and" +
 		" the console may pass a login. Default: http-peers.txt beside the configuration file.",
+	"networkConsole": "Serve a second HTTP port at HOST:PORT, with the TLS key, users and peers" +
+		" that hopwire deploy --console installs beside the configuration file.",
 	"httpURL": "The address by which the consoles of other brokers link to this one's, and to which" +
 		" single sign-on returns. Default: that of the port.",
 	"startJMX": "Serve JMX over RMI at PORT (on loopback), HOST:PORT or ssl://HOST:PORT. Any host" +
@@ -368,13 +370,17 @@ group needs for a majority, and never changes the group's members.
 Each deployment has a number, and the hosts keep the last ten. If the hosts have a change that DIR
 has not seen, the command refuses to overwrite it.
 
+--from also takes over hosts that were migrated from ActiveMQ. Their files stay where they are.
+
     hopwire deploy --dry-run prod
     hopwire deploy --skip mq2 prod                          while mq2 is down
     hopwire deploy --package hopwire_0.11.0_amd64.deb prod  install, upgrade or downgrade
     hopwire deploy --history prod                           who has deployed what, and when
     hopwire deploy --rollback prod                          return to the previous deployment
-    hopwire deploy --fetch prod                             take over a colleague's change
+    hopwire deploy --fetch prod                             merge a colleague's change
     hopwire deploy --from mq1 prod                          rebuild a lost directory
+    hopwire deploy --from mq1,mq2,mq3 prod                  take over migrated hosts
+    hopwire deploy --console 8162 prod                      give them one console
 
 "ssh HOST" must log in with a key, as root or as a user who may use sudo without a password. A
 second run changes nothing, and an interrupted run can be repeated. docs/operating/deploy.md is the
