@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -11,16 +12,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"hopwire/internal/base/clip"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/deploy"
+	"hopwire/internal/config"
+	"hopwire/internal/setup/configcheck"
 )
 
 // deployCommand is hopwire deploy.
 type deployCommand struct {
-	Dir string `arg:"" name:"dir" help:"The directory that hopwire init --hosts has written."`
+	Dir string `arg:"" name:"dir" help:"The directory that hopwire init --hosts or --from has written."`
 
 	DryRun  bool          `help:"Show what differs, and change no host."`
 	Only    nameList      `xor:"hosts" placeholder:"HOST,..." help:"Deploy to these hosts only."`
@@ -29,12 +34,13 @@ type deployCommand struct {
 	Restart bool          `help:"Restart each broker, even if no change needs that."`
 	NoStart bool          `help:"Leave stopped brokers stopped, as before a restore."`
 	Timeout time.Duration `default:"5m" help:"How long one host may take for a step, or to join."`
+	Console *uint16       `xor:"task" placeholder:"PORT" help:"Add the network console to migrated hosts."`
 
 	History   bool     `xor:"task" help:"List the deployments that the hosts keep."`
 	Rollback  bool     `xor:"task" help:"Return to the previous deployment, on the hosts and in DIR."`
 	To        *uint32  `placeholder:"NUMBER" help:"With --rollback, return to this deployment."`
 	Fetch     bool     `xor:"task" help:"Merge the changes on the hosts into DIR. No host changes."`
-	From      nameList `xor:"task" placeholder:"HOST,..." help:"Rebuild a lost DIR from these hosts."`
+	From      nameList `xor:"task" placeholder:"HOST,..." help:"Write DIR from the files of these hosts."`
 	Overwrite bool     `help:"Discard the changes on the hosts that DIR has not seen."`
 	Author    string   `placeholder:"NAME" help:"The author in the record. Default: USER@MACHINE."`
 }
@@ -61,7 +67,7 @@ func (c *deployCommand) run(ctx context.Context, s *command.Streams) error {
 	}
 	o := deploy.Options{Package: c.Package, DryRun: c.DryRun, Restart: c.Restart, NoStart: c.NoStart,
 		Overwrite: c.Overwrite, Timeout: c.Timeout, Author: cmp.Or(c.Author, defaultAuthor()),
-		Dir: shellQuote(c.Dir)}
+		Dir: shellQuote(c.Dir), ReadStart: readStart}
 	if len(c.From) > 0 {
 		return c.rebuild(ctx, s, o)
 	}
@@ -72,6 +78,13 @@ func (c *deployCommand) run(ctx context.Context, s *command.Streams) error {
 	if existing.IsTrial() {
 		return command.UsageError("brokers on loopback addresses run from their directories; use" +
 			" hopwire init --update " + shellQuote(c.Dir))
+	}
+	if c.Console != nil && !existing.IsMigrated() {
+		return command.UsageError("--console is for hosts that --from has taken over; a cluster from" +
+			" hopwire init has its console at " + cluster.ConsoleURL(existing.Hosts[0]))
+	}
+	if c.Console != nil {
+		o.ConsolePort = int(*c.Console)
 	}
 	o.Hosts, err = c.selected(existing)
 	if err != nil {
@@ -106,6 +119,10 @@ func (c *deployCommand) checkFlags() error {
 		return command.UsageError("--timeout must be greater than 0")
 	case c.To != nil && (!c.Rollback || *c.To == 0):
 		return command.UsageError("--to needs --rollback, and a number from hopwire deploy --history")
+	case c.Console != nil && *c.Console < 1024:
+		return command.UsageError("--console takes a port from 1024 to 65535, such as 8162")
+	case c.Console != nil && c.DryRun:
+		return command.UsageError("--console writes keys into the directory; leave out --dry-run")
 	case changesNoHost && (c.Package != "" || c.Restart || c.NoStart || c.Overwrite):
 		return command.UsageError("--history, --fetch and --from change no host; leave out --package," +
 			" --restart, --no-start and --overwrite")
@@ -115,6 +132,25 @@ func (c *deployCommand) checkFlags() error {
 		return command.UsageError("--author takes one line of at most 100 bytes")
 	}
 	return nil
+}
+
+// readStart is a deploy.ReadStart.
+func readStart(args []string) (files []string, o configcheck.Options, err error) {
+	var g grammar
+	parser, err := newParser(&g, onlyCommand("start"), kong.Writers(io.Discard, io.Discard),
+		kong.Exit(func(int) {}))
+	if err == nil {
+		_, err = parse(parser, append([]string{"start"}, args...))
+	}
+	c := &g.Start
+	for _, arg := range c.Files {
+		file, invalid := pathIn(arg)
+		err = cmp.Or(err, invalid)
+		files = append(files, file)
+	}
+	return files, configcheck.Options{Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop,
+		Clients: config.Clients(c.Clients), IgnoreSecurity: c.IgnoreSecurity,
+		IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}, err
 }
 
 func defaultAuthor() string {

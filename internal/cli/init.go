@@ -82,6 +82,9 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 		return initError(c.writeLocal(s.Out))
 	}
 	existing, err := cluster.Open(c.Dir)
+	if err == nil && !c.Update && !c.Renew && !c.NewAuthority {
+		err = existing.RefuseMigrated()
+	}
 	switch {
 	case err != nil:
 	case len(c.Add) > 0 || hasSite:

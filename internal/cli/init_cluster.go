@@ -116,7 +116,7 @@ func (c *initCommand) renewCertificates(out io.Writer, existing *cluster.Cluster
 		return err
 	}
 	printChanges(out, result)
-	terminal.Fprintln(out, "A running broker uses its new host.pem within seconds.")
+	terminal.Fprintf(out, "A running broker uses its new %s within seconds.\n", existing.KeyFile())
 	printHowToDeploy(out, existing)
 	terminal.Fprintf(out, "The new certificates last until %s. Applications need no change.\n",
 		cluster.Expiry(now).Format(time.DateOnly))
@@ -132,6 +132,9 @@ func (c *initCommand) replaceAuthority(out io.Writer, existing *cluster.Cluster)
 	printChanges(out, result)
 	terminal.Fprintln(out, "The hosts keep their certificates, so applications go on working.")
 	printHowToDeploy(out, existing)
+	if existing.IsMigrated() { // only the console uses its authority
+		return nil
+	}
 	terminal.Fprintf(out, "BEFORE you renew a certificate or add a host, give all applications the"+
 		" new ca.pem or truststore.p12 from %s, and repeat hopwire init --link for each cluster that"+
 		" dials this one.\n", filepath.Join(c.Dir, "applications"))
@@ -141,6 +144,9 @@ func (c *initCommand) replaceAuthority(out io.Writer, existing *cluster.Cluster)
 // linkClusters is hopwire init --link.
 func (c *initCommand) linkClusters(out io.Writer, spoke *cluster.Cluster) error {
 	hub, err := cluster.Open(*c.Link)
+	if err == nil {
+		err = hub.RefuseMigrated()
+	}
 	if err != nil {
 		return err
 	}

@@ -42,6 +42,10 @@ type Options struct {
 	// ReadFile reads the file and its property files. The default reads regular files and pipes of up
 	// to 4 MiB.
 	ReadFile func(path string) ([]byte, error)
+	// RemotePath is the path of the original, if the file is a copy from another machine. ActiveMQ's
+	// directories are then those of that machine, and ReadFile also reads the env file. Only
+	// ${activemq.conf} is the directory of the copy.
+	RemotePath string
 
 	guess     string // ${activemq.base} if it had to be guessed; otherwise ""
 	installed bool   // the file is on the disk, where it may belong to an installation of ActiveMQ
@@ -66,7 +70,7 @@ func (o *Options) withDefaults() *Options {
 // same directory. activemq.data is in base. Definitions and the variables ACTIVEMQ_CONF, _BASE,
 // _HOME and _DATA override these.
 func (o *Options) paths(file string) map[string]string {
-	conf := filepath.Dir(file)
+	conf := filepath.Dir(cmp.Or(o.RemotePath, file))
 	if abs, err := filepath.Abs(conf); err == nil {
 		conf = abs
 	}

@@ -22,6 +22,9 @@ type OtherKahaDB struct {
 
 func (o *Options) installation(directories map[string]string) startscript.Installation {
 	in := startscript.Installation{Directories: map[string]string{}, Root: o.root}
+	if o.RemotePath != "" {
+		in.ReadRemote = o.ReadFile
+	}
 	for property, variable := range directoryVariables {
 		in.Directories[variable] = directories[property]
 	}

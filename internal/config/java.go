@@ -37,6 +37,9 @@ func (o *Options) environment(file string, log *finding.Log) (spring.Environment
 	if o.installed && runtime.GOOS != "windows" { // activemq.bat reads no such file
 		java = o.readEnvFile(env.Directories, log)
 	}
+	if o.RemotePath != "" && env.Directories["activemq.conf"] == filepath.Dir(o.RemotePath) {
+		env.Directories["activemq.conf"], _ = filepath.Abs(filepath.Dir(file)) // it has just been read
+	}
 	env.JavaProperties = java.Options.Properties()
 	env.LookupEnv = func(name string) (string, bool) {
 		if value, set := o.LookupEnv(name); set {

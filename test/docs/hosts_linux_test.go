@@ -49,7 +49,7 @@ ip link set switch up`
 const bootHost = `hostname $1
 for dir in /run /var/lib /var/log; do mount -t tmpfs -o mode=755 none $dir; done
 mount -t tmpfs none /tmp
-for dir in /etc /usr; do
+for dir in /etc /usr /opt; do
   mkdir -p /run/disk$dir /run/work$dir
   mount -t overlay -o userxattr,lowerdir=$dir,upperdir=/run/disk$dir,workdir=/run/work$dir \
     none $dir

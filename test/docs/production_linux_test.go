@@ -22,7 +22,7 @@ import (
 
 // operatorPages are the pages about a cluster. No two of their headings with commands are equal.
 var operatorPages = []string{"docs/start/production.md", "docs/operating/cluster.md",
-	"docs/operating/deploy.md", "docs/networks/linking.md"}
+	"docs/operating/deploy.md", "docs/networks/linking.md", "docs/operating/migrated-hosts.md"}
 
 // An operator follows the operatorPages in an empty directory.
 type operator struct {

@@ -97,7 +97,7 @@ func encodeTrustStore(certificates []*x509.Certificate) ([]byte, error) {
 
 // issue returns a host's new key and certificate. They share a file, so that a running broker
 // never finds one without the other.
-func (a *authority) issue(host string, aliases []string, now time.Time) (file, error) {
+func (c *Cluster) issue(a *authority, host string, now time.Time) (file, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return file{}, err
@@ -108,7 +108,7 @@ func (a *authority) issue(host string, aliases []string, now time.Time) (file, e
 		// A broker also presents it when it dials another.
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	// localhost is for a browser behind an SSH tunnel.
-	names := slices.Concat([]string{host, "localhost"}, aliases)
+	names := slices.Concat([]string{host, "localhost"}, c.Aliases)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		if ip := net.ParseIP(name); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
@@ -121,5 +121,5 @@ func (a *authority) issue(host string, aliases []string, now time.Time) (file, e
 		return file{}, err
 	}
 	private, err := keyPEM(key)
-	return secretFile(confPath(host, HostKeyFile), certificatePEM(der)+private), err
+	return secretFile(confPath(host, c.KeyFile()), certificatePEM(der)+private), err
 }

@@ -50,7 +50,7 @@ func Create(dir string, kind Kind, hosts, secondSite, aliases, balancers []strin
 	if err != nil {
 		return nil, Result{}, err
 	}
-	if list := ignoreList(); !c.has(list.path) { // dir may be the root of a repository
+	if list := c.ignoreList(); !c.has(list.path) { // dir may be the root of a repository
 		files = append(files, list)
 	}
 	result, err := write(dir, now, files, nil)
@@ -108,7 +108,7 @@ func (c *Cluster) hostFiles(hosts []string, common []file, ca *authority, now ti
 			f.path = confPath(host, f.path)
 			files = append(files, f)
 		}
-		key, err := ca.issue(host, c.Aliases, now)
+		key, err := c.issue(ca, host, now)
 		if err != nil {
 			return nil, err
 		}
@@ -167,7 +167,7 @@ func (c *Cluster) commonFiles() (files []file, err error) {
 		return nil, err
 	}
 	for _, entry := range entries {
-		if IsHostsOwn(entry.Name()) {
+		if c.IsHostsOwn(entry.Name()) {
 			continue
 		}
 		path := filepath.Join(conf, entry.Name())
@@ -203,7 +203,7 @@ func (c *Cluster) Renew(aliases []string, now time.Time) (Result, error) {
 		updated = append(updated, c.record())
 	}
 	for _, host := range c.Hosts {
-		key, err := ca.issue(host, c.Aliases, now)
+		key, err := c.issue(ca, host, now)
 		if err != nil {
 			return Result{}, err
 		}
@@ -228,13 +228,17 @@ func (c *Cluster) NewAuthority(now time.Time) (Result, error) {
 		return Result{}, err
 	}
 	updated := []file{secretFile(keyFile, key), publicFile(CAFile, ca.certificatePEM())}
-	for _, path := range []string{SharedPath(TrustFile), applicationsCAFile} {
+	paths := []string{SharedPath(c.TrustFile()), applicationsCAFile}
+	if c.IsMigrated() { // no application relies on the authority
+		paths = paths[:1]
+	}
+	for _, path := range paths {
 		trusted, err := c.read(path)
 		if err != nil {
 			return Result{}, err
 		}
 		text := strings.TrimSpace(string(trusted.data)) + "\n" + ca.certificatePEM()
-		updated = append(updated, publicFile(path, text))
+		updated = append(updated, c.fileAt(path, []byte(text)))
 	}
 	result, err := write(c.Dir, now, nil, updated)
 	if err == nil {

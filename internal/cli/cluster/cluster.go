@@ -27,6 +27,7 @@ type Kind string
 const (
 	Replicated Kind = "replicated" // one store, and one master that serves the clients
 	Mesh       Kind = "mesh"       // a store on each host, and a bridge between any two
+	Migrated   Kind = "migrated"   // as their own files say, which hopwire deploy has taken over
 )
 
 // The ports of every host. The templates repeat them.
@@ -121,7 +122,7 @@ func Parse(dir string, data []byte) (*Cluster, error) {
 	values := file.Values
 	c := &Cluster{Dir: dir, Kind: Kind(strings.TrimSpace(values["kind"])),
 		name: brokerName(values["name"])}
-	if c.Kind != Replicated && c.Kind != Mesh {
+	if c.Kind != Replicated && c.Kind != Mesh && c.Kind != Migrated {
 		return nil, inputErrorf("%s: kind is %.40q; write %s or %s", path, c.Kind, Replicated, Mesh)
 	}
 	list := func(key string) []string {
@@ -222,11 +223,15 @@ func Without(hosts, others []string) []string {
 }
 
 // IsTrial reports whether all hosts are loopback addresses of one machine.
-func (c *Cluster) IsTrial() bool { return isLoopback(c.Hosts[0]) }
+func (c *Cluster) IsTrial() bool { return !c.IsMigrated() && isLoopback(c.Hosts[0]) }
 
 func (c *Cluster) addHosts(names []string) error {
-	if n := len(c.Hosts) + len(names); len(names) == 0 || n > maxHosts {
-		return inputErrorf("the cluster would have %d hosts; it can have 1 to %d", n, maxHosts)
+	limit := maxHosts
+	if c.IsMigrated() {
+		limit = maxMigratedHosts
+	}
+	if n := len(c.Hosts) + len(names); len(names) == 0 || n > limit {
+		return inputErrorf("the cluster would have %d hosts; it can have 1 to %d", n, limit)
 	}
 	for _, text := range names {
 		host, err := canonical(text)

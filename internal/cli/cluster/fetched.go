@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/config"
 	"hopwire/internal/java/properties"
 )
 
@@ -68,7 +69,10 @@ func (c *Cluster) SharedNames() (names []string, err error) {
 }
 
 // fileAt gives a file the mode that Create gives it. An unknown file may have a secret.
-func fileAt(name string, data []byte) file {
+func (c *Cluster) fileAt(name string, data []byte) file {
+	if c.IsMigrated() && !slices.Contains(PublicSources, name) {
+		return file{name, data, 0o600}
+	}
 	public := []string{BrokerFile, TrustFile, HostFile, membersFile, HTTPPeersFile,
 		path.Base(RecordFile)}
 	if slices.Contains(public, path.Base(name)) {
@@ -85,7 +89,7 @@ func (c *Cluster) Save(contents map[string][]byte, now time.Time) (Result, error
 		if contents[name] == nil {
 			removed = append(removed, name)
 		} else {
-			updated = append(updated, fileAt(name, contents[name]))
+			updated = append(updated, c.fileAt(name, contents[name]))
 		}
 	}
 	return write(c.Dir, now, nil, updated, removed...)
@@ -103,7 +107,7 @@ func (c *Cluster) CompleteHosts(hosts []string, now time.Time) (Result, error) {
 		if err != nil {
 			return Result{}, inputErrorf("neither %s nor its directory has a host.pem, and %v", host, err)
 		}
-		key, err := ca.issue(host, c.Aliases, now)
+		key, err := c.issue(ca, host, now)
 		if err != nil {
 			return Result{}, err
 		}
@@ -124,11 +128,15 @@ func (c *Cluster) Derived() map[string][]byte {
 	for _, f := range c.programs() {
 		all[f.path] = f.data
 	}
-	credentials, _ := c.read(SharedPath(credentialsFile)) // without the file, there is no user
-	if password := properties.Decode(string(credentials.data))["app.password"]; password != "" {
-		all[passwordFile] = []byte(password + "\n")
+	usersFile := config.NetworkConsoleUsers
+	if !c.IsMigrated() {
+		usersFile = ConsoleUsersFile
+		credentials, _ := c.read(SharedPath(credentialsFile)) // without the file, there is no user
+		if password := properties.Decode(string(credentials.data))["app.password"]; password != "" {
+			all[passwordFile] = []byte(password + "\n")
+		}
 	}
-	users, _ := c.read(SharedPath(ConsoleUsersFile))
+	users, _ := c.read(SharedPath(usersFile))
 	login := regexp.MustCompile(`(?m)^` + ConsoleUser + ` *[:=] *([^,\s]+)`).FindSubmatch(users.data)
 	if login != nil {
 		all[ConsolePasswordFile] = []byte(string(login[1]) + "\n")
@@ -159,7 +167,7 @@ func (c *Cluster) Follow(before map[string][]byte, now time.Time) error {
 		updated = append(updated, publicFile(trustStoreFile, string(store)))
 	}
 	if isRebuilt := before == nil; isRebuilt {
-		updated = append(updated, ignoreList())
+		updated = append(updated, c.ignoreList())
 	}
 	_, err := write(c.Dir, now, nil, updated)
 	if err == nil {
@@ -168,7 +176,12 @@ func (c *Cluster) Follow(before map[string][]byte, now time.Time) error {
 	return err
 }
 
-func ignoreList() file { return publicFile(".gitignore", fill("gitignore.txt")) }
+func (c *Cluster) ignoreList() file {
+	if c.IsMigrated() {
+		return publicFile(".gitignore", fill("gitignore-migrated.txt"))
+	}
+	return publicFile(".gitignore", fill("gitignore.txt"))
+}
 
 // HasAuthorityKey reports whether the directory has the key with which certificates are issued.
 func (c *Cluster) HasAuthorityKey() bool { return c.has(keyFile) }

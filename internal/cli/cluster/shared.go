@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/config"
 	"hopwire/internal/config/spring"
 )
 
@@ -63,6 +64,12 @@ func sharedFiles(common []file) (files []file) {
 // Update copies the shared files into each host's folder, and makes the applications' trust store
 // follow their ca.pem. It refuses to overwrite a copy that was edited.
 func (c *Cluster) Update(now time.Time) (Result, error) {
+	if c.IsMigrated() { // its hosts may have no file in common
+		err := os.MkdirAll(filepath.Join(c.Dir, SharedFolder), 0o700)
+		if err != nil {
+			return Result{}, err
+		}
+	}
 	common, err := c.readFolder(SharedFolder)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = inputErrorf("%s does not exist; get it from the hosts with hopwire deploy --fetch %s",
@@ -80,7 +87,7 @@ func (c *Cluster) Update(now time.Time) (Result, error) {
 		c.httpPeerLists(c.Hosts, nil))
 	script := c.adminScript()
 	_, err = c.read(script.path)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) && len(c.ConsoleURLs()) > 0 {
 		updated = append(updated, script)
 	}
 	return write(c.Dir, now, nil, updated)
@@ -94,7 +101,10 @@ func (c *Cluster) copiesOf(common []file) (copies []file, err error) {
 	}
 	for _, f := range common {
 		source := filepath.Join(c.Dir, SharedFolder, f.path)
-		if IsHostsOwn(f.path) {
+		if c.IsMigrated() {
+			f.mode = 0o600
+		}
+		if c.IsHostsOwn(f.path) {
 			return nil, inputErrorf("%s cannot be shared; move it to its host's directory", source)
 		}
 		for _, host := range c.Hosts {
@@ -104,6 +114,9 @@ func (c *Cluster) copiesOf(common []file) (copies []file, err error) {
 			case errors.Is(err, fs.ErrNotExist):
 			case err != nil:
 				return nil, err
+			case !bytes.Equal(old.data, f.data) && copied[f.path] == "":
+				return nil, inputErrorf("%s and %s differ; keep that file either in %s or in the hosts'"+
+					" directories", filepath.Join(c.Dir, path), source, SharedFolder)
 			case !bytes.Equal(old.data, f.data) && digest(old.data) != copied[f.path]:
 				return nil, inputErrorf("%s was edited, but it is a copy of %s; make the change there,"+
 					" and delete the copy", filepath.Join(c.Dir, path), source)
@@ -116,7 +129,10 @@ func (c *Cluster) copiesOf(common []file) (copies []file, err error) {
 
 // IsHostsOwn reports whether a file is written for each host. That includes a copy such as
 // host.pem.bak, which has that host's key.
-func IsHostsOwn(name string) bool {
+func (c *Cluster) IsHostsOwn(name string) bool {
+	if c.IsMigrated() {
+		return strings.HasPrefix(name, config.NetworkConsoleKey)
+	}
 	return slices.ContainsFunc([]string{HostKeyFile, HostFile, membersFile, HTTPPeersFile},
 		func(own string) bool { return strings.HasPrefix(name, own) })
 }

@@ -137,6 +137,12 @@ func (c *Cluster) httpPeerLists(hosts, removed []string) (files []file) {
 
 // programs returns the scripts and programs that name the hosts. None of them has a secret.
 func (c *Cluster) programs() (files []file) {
+	switch {
+	case c.IsMigrated() && len(c.ConsoleURLs()) == 0:
+		return nil
+	case c.IsMigrated(): // its applications have their own addresses and logins
+		return []file{c.adminScript()}
+	}
 	advice := "Give a client all the hosts, so that it finds a running broker."
 	if c.Entrance != "" {
 		advice = "That name stays the same when hosts change. Let a client reconnect to it after an" +
@@ -188,10 +194,7 @@ func soTimeoutOf(url string) (option string, ms int) {
 
 // adminScript returns the script that points an operator's commands at the hosts.
 func (c *Cluster) adminScript() file {
-	var urls []string
-	for _, host := range c.Hosts {
-		urls = append(urls, ConsoleURL(host))
-	}
 	return publicFile(adminFolder+"/env.sh", fill("admin/env.sh.txt", "@USER@", ConsoleUser,
-		"@URLS@", strings.Join(urls, ","), "@TRUST@", confPath(c.Hosts[0], TrustFile)))
+		"@URLS@", strings.Join(c.ConsoleURLs(), ","), "@SHARED_TRUST@", SharedPath(c.TrustFile()),
+		"@TRUST@", confPath(c.Hosts[0], c.TrustFile())))
 }

@@ -27,20 +27,30 @@ func (d *deployment) refuseConflicts(host string, f files) error {
 	return nil
 }
 
+// aboutThisMachine are the rules that look at the disk of the machine that runs the check. For a
+// migrated host they say nothing, and the host's own check takes their place.
+var aboutThisMachine = []configcheck.Rule{configcheck.StoreReadOnly, configcheck.StoreRenamed,
+	configcheck.StoreRelative, configcheck.KahaDBData, configcheck.KahaDBStranded,
+	configcheck.LoginFile, configcheck.KeyStoreInvalid, configcheck.WebServer}
+
 // check prints the findings of hopwire check, and fails if a broker would not start or the hosts
 // would refuse each other's certificates. isPartial means that the configuration names files which
-// this machine lacks, so that the hosts have to decide.
-func (d *deployment) check() (isPartial bool, err error) {
+// this machine lacks, so that the hosts have to decide. isFirst is for the takeover of migrated
+// hosts.
+func (d *deployment) check(isFirst bool) (isPartial bool, err error) {
 	var all []*configcheck.File
+	fileOf := map[string]string{} // a hand-written brokerName need not be the name of the host
 	for _, h := range d.hosts {
 		file := d.cluster.ConfigFile(h.name)
-		options := configcheck.Options{Options: h.options(h.wanted, file, map[string]bool{})}
-		all = append(all, configcheck.Read(file, options))
+		all = append(all, configcheck.Read(file, h.options(h.wanted, file, map[string]bool{})))
+		if d.isMigrated {
+			fileOf[h.name] = file
+		}
 		if h.outside.err != nil {
 			return false, h.outside.err
 		}
 	}
-	report, err := configcheck.Check(all, nil)
+	report, err := configcheck.Check(all, fileOf)
 	if err != nil {
 		return false, command.UsageError(err.Error())
 	}
@@ -52,6 +62,10 @@ func (d *deployment) check() (isPartial bool, err error) {
 		case f.Rule == configcheck.KeyStoreUnreadable, f.Rule == configcheck.LoginFileUnreadable:
 			isPartial = true
 			continue
+		case d.isMigrated && slices.Contains(aboutThisMachine, f.Rule):
+			continue
+		case d.isMigrated && !isFirst && f.Level != configcheck.Error && f.Level != configcheck.Risk:
+			// How Hopwire differs from ActiveMQ was printed when the hosts were taken over.
 		case f.Rule == configcheck.UnknownPeer && strings.Contains(f.Text, " "+cluster.LinkPrefix):
 			// That peer is in the folder of the linked cluster.
 		case f.Level != configcheck.Harmless && !printed[f.Line()]:
@@ -65,18 +79,23 @@ func (d *deployment) check() (isPartial bool, err error) {
 			" changed")
 	}
 	for _, h := range d.hosts {
-		err := cluster.VerifyHost(h.name, h.wanted[cluster.HostKeyFile], h.wanted[cluster.TrustFile])
+		key, trust := d.cluster.KeyFile(), d.cluster.TrustFile()
+		if d.isMigrated && h.wanted[key] == nil { // it has no network console
+			continue
+		}
+		err := cluster.VerifyHost(h.name, h.wanted[key], h.wanted[trust])
 		if err != nil {
-			return false, command.UsageError(fmt.Sprintf("the host.pem of %s would be refused: %v; it"+
+			return false, command.UsageError(fmt.Sprintf("the %s of %s would be refused: %v; it"+
 				" needs a current certificate with that name, for servers and clients, from a CA in"+
-				" ca.pem", h.name, err))
+				" %s", key, h.name, err, trust))
 		}
 	}
 	return isPartial, nil
 }
 
 // checkOnHosts lets each host check its files before any host changes, where the check on this
-// machine says too little: with files that only the hosts have, and for an older version.
+// machine says too little: with files that only the hosts have, for an older version, and for
+// migrated hosts.
 func (d *deployment) checkOnHosts(ctx context.Context, isPartial bool) error {
 	for _, h := range d.hosts {
 		if err := h.refuseOldRelease(); err != nil {
@@ -86,17 +105,20 @@ func (d *deployment) checkOnHosts(ctx context.Context, isPartial bool) error {
 	for _, h := range d.hosts {
 		// The version that a host still has may not know the settings for its upgrade.
 		needsCheck := isPartial && len(h.changed) > 0 && h.newPackage == ""
+		if h.migrated != nil { // its unit or its env file may have changed since the broker started
+			needsCheck = h.hasSteps()
+		}
 		if !needsCheck && !h.isDowngrade() {
 			continue
 		}
-		var s script
+		s := h.script()
 		s.call("lock")
-		if h.isDowngrade() {
-			h.pack.provide(&s)
+		if h.isDowngrade() || (h.migrated != nil && h.newPackage != "") {
+			h.pack.provide(s)
 			s.call("unpack", h.pack.format)
 			s.call("report_formats", h.storeOnHost(d.cluster.ConfigFile(h.name)))
 		}
-		h.stageFiles(&s)
+		h.stageFiles(s)
 		s.call("discard_files")
 		r, err := s.run(ctx, h.name, d.Timeout)
 		if message.KindOf(err) == message.Unavailable {
@@ -108,6 +130,12 @@ func (d *deployment) checkOnHosts(ctx context.Context, isPartial bool) error {
 		if why := whyNotDowngrade(h.newPackage, r.text("formats")); h.isDowngrade() && why != "" {
 			return fmt.Errorf("no host was changed: %s cannot go back to %s, because %s; see"+
 				" docs/operating/upgrading.md", h.name, h.newPackage, why)
+		}
+		if h.migrated != nil {
+			err = h.noteCheck(r)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -3,8 +3,10 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/cluster"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 )
 
@@ -27,6 +30,9 @@ type Options struct {
 	Timeout   time.Duration // for each use of ssh, and each wait
 	Author    string        // for the record, such as "ann@laptop"
 	Dir       string        // the cluster's directory, quoted for the commands that are advised
+	// ConsolePort adds the network console to a migrated cluster, on that port. 0 adds none.
+	ConsolePort int
+	ReadStart   ReadStart
 }
 
 // deployment is one run.
@@ -42,16 +48,19 @@ type deployment struct {
 	pack     *packageFile // nil without Options.Package
 	offered  string       // the name and version of pack
 	hosts    []*host
+	skipped  []string // the hosts that a fetch never asks
 
 	record *record // of the deployment that this run makes or completes
 	found  *record // for the files of hosts that had no record; nil if none is needed
 	// isRollback means that the files come from the hosts' records, and not from the folder.
 	isRollback bool
+	// isMigrated means that the hosts run their owner's files. For a lost folder, the hosts decide.
+	isMigrated bool
 }
 
 func newDeployment(out io.Writer, c *cluster.Cluster, o Options) (d *deployment, err error) {
 	d = &deployment{Options: o, out: out, begun: time.Now(), cluster: c,
-		contents: map[string][]byte{}}
+		isMigrated: c.IsMigrated(), contents: map[string][]byte{}}
 	if o.Package != "" {
 		d.pack, err = readPackage(o.Package)
 	}
@@ -72,6 +81,9 @@ func Run(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options) erro
 		if err == nil {
 			err = d.refuseUnseen(ctx)
 		}
+		if err == nil && d.ConsolePort != 0 {
+			err = d.addConsole(ctx)
+		}
 		if err == nil {
 			err = d.planHosts(ctx)
 		}
@@ -81,7 +93,11 @@ func Run(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options) erro
 		if err != nil {
 			return err
 		}
-		return d.carryOut(ctx)
+		err = d.carryOut(ctx)
+		if err == nil && d.ConsolePort != 0 && !d.DryRun {
+			d.printConsole()
+		}
+		return err
 	})
 }
 
@@ -110,6 +126,9 @@ func withHosts(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options
 		return err
 	}
 	for _, h := range d.hosts {
+		if err := d.refuseOtherKind(h); err != nil {
+			return err
+		}
 		if !h.hasPackage && d.pack == nil {
 			return fmt.Errorf("%s does not have Hopwire's package; add --package FILE", h.name)
 		}
@@ -125,6 +144,11 @@ func (d *deployment) readFolder(ctx context.Context) (err error) {
 	}
 	for _, h := range d.hosts {
 		h.wanted, err = d.cluster.Files(h.name)
+		if d.isMigrated && h.wanted[cluster.BrokerFile] == nil &&
+			(err == nil || errors.Is(err, fs.ErrNotExist)) {
+			return command.UsageError(fmt.Sprintf("%s does not exist; get it from the host with hopwire"+
+				" deploy --fetch %s", d.cluster.ConfigFile(h.name), d.Dir))
+		}
 		if err == nil {
 			err = d.refuseConflicts(h.name, h.wanted)
 		}
@@ -138,7 +162,7 @@ func (d *deployment) readFolder(ctx context.Context) (err error) {
 
 // planHosts chooses the steps of all hosts, and changes nothing.
 func (d *deployment) planHosts(ctx context.Context) error {
-	isPartial, err := d.check()
+	isPartial, err := d.check(false)
 	if err != nil {
 		return err
 	}
@@ -211,13 +235,17 @@ func (d *deployment) printWarnings() {
 		for _, flaw := range h.before.flaws {
 			terminal.Fprintf(d.out, "warning: the broker on %s already %s\n", h.name, flaw)
 		}
+		if h.migrated != nil && h.hasSteps() && h.consolePort != h.consolePortWith(h.wanted) {
+			terminal.Fprintf(d.out, "warning: the version on %s has no network console; upgrade it with"+
+				" --package\n", h.name)
+		}
 		if p := d.record.Package; d.pack == nil && p != "" && !h.runs(d.record) && h.oldPackage != p {
 			terminal.Fprintf(d.out, "warning: deployment %d came with %s, which %s lacks; add --package\n",
 				d.record.Number, p, h.name)
 		}
 	}
 	view := d.mastersView()
-	if view == nil {
+	if view == nil || d.isMigrated { // hand-written files may have several groups, on any ports
 		return
 	}
 	for _, m := range view.Members {

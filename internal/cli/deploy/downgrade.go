@@ -60,6 +60,9 @@ func (h *host) storeOnHost(file string) string {
 	if h.status != nil && h.status.DataFolder != "" {
 		return h.status.DataFolder
 	}
+	if h.migrated != nil {
+		return absolute(h.migrated.service.Directory, h.config.Broker().Persistence.Directory)
+	}
 	conf, _ := filepath.Abs(filepath.Dir(file)) // the directory has just been read
 	return pathOnHost(conf, h.config.Broker().Persistence.Directory)
 }

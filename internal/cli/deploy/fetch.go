@@ -31,10 +31,11 @@ func Fetch(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options, sk
 }
 
 func (d *deployment) fetch(ctx context.Context, skipped []string) error {
+	d.skipped = skipped
 	old := d.cluster
 	isLost := len(old.Hosts) == 0
 	in := newIncoming()
-	err := d.findHosts(ctx, in, skipped)
+	err := d.findHosts(ctx, in)
 	if err == nil {
 		err = d.readOwnFiles(ctx)
 	}
@@ -45,6 +46,9 @@ func (d *deployment) fetch(ctx context.Context, skipped []string) error {
 		return err
 	}
 	d.printIncoming("fetching", in)
+	if isLost {
+		d.printUntaken()
+	}
 	if d.DryRun {
 		terminal.Fprintf(d.out, "dry run: %s would change\n", plural.Of(len(in.files), "file"))
 		return nil
@@ -67,14 +71,17 @@ func (d *deployment) fetch(ctx context.Context, skipped []string) error {
 	if err != nil {
 		return err
 	}
+	if isLost && d.isMigrated {
+		return d.printTakenOver(ctx)
+	}
 	return d.printFetched(in, result, isLost)
 }
 
 // findHosts asks the hosts, and makes d.cluster the cluster as the newest deployment describes it.
 // A host that has left the cluster need not answer, and a host that has joined it is asked too.
-func (d *deployment) findHosts(ctx context.Context, in *incoming, skipped []string) error {
+func (d *deployment) findHosts(ctx context.Context, in *incoming) error {
 	failures := map[string]error{}
-	asked := slices.Clone(skipped)
+	asked := slices.Clone(d.skipped)
 	ask := func(names []string) {
 		for _, name := range cluster.Without(names, asked) {
 			asked = append(asked, name)
@@ -86,6 +93,12 @@ func (d *deployment) findHosts(ctx context.Context, in *incoming, skipped []stri
 		}
 	}
 	ask(d.Hosts)
+	if len(d.cluster.Hosts) == 0 && len(d.hosts) > 0 && areMigrated(d.hosts) {
+		d.isMigrated = true
+		d.hosts = nil
+		asked = slices.Clone(d.skipped)
+		ask(d.Hosts)
+	}
 	if len(d.hosts) == 0 {
 		return failures[d.Hosts[0]]
 	}
@@ -114,7 +127,11 @@ func (d *deployment) findHosts(ctx context.Context, in *incoming, skipped []stri
 // describeCluster merges the files that describe the cluster, and replaces d.cluster by the result.
 func (d *deployment) describeCluster(ctx context.Context, in *incoming) error {
 	err := d.mergeSources(in, true)
-	if err == nil && len(d.cluster.Hosts) == 0 && in.files[cluster.RecordFile] == nil {
+	switch {
+	case err != nil || len(d.cluster.Hosts) > 0:
+	case d.isMigrated:
+		err = d.describeMigrated(in)
+	case in.files[cluster.RecordFile] == nil:
 		err = d.inferSources(ctx, in)
 	}
 	if err == nil && in.files[cluster.RecordFile] != nil {
@@ -125,11 +142,7 @@ func (d *deployment) describeCluster(ctx context.Context, in *incoming) error {
 
 // inferSources describes a cluster whose hosts have no record of it.
 func (d *deployment) inferSources(ctx context.Context, in *incoming) (err error) {
-	i := slices.IndexFunc(d.hosts, (*host).isSetUp)
-	if i < 0 {
-		return fmt.Errorf("%s has no files of a cluster in %s; name a host that has", d.hosts[0].name,
-			confDir)
-	}
+	i := slices.IndexFunc(d.hosts, (*host).isSetUp) // without such a host, they count as migrated
 	conf := files{}
 	for _, name := range cluster.StandardFiles {
 		conf[name], err = d.installedFile(ctx, d.hosts[i], name)
@@ -162,6 +175,10 @@ func (d *deployment) readOwnFiles(ctx context.Context) (err error) {
 			return err
 		}
 		err = d.refuseConflicts(h.name, h.wanted)
+		if err != nil {
+			return err
+		}
+		err = d.refuseOtherKind(h)
 		if err != nil {
 			return err
 		}
@@ -254,6 +271,9 @@ func (e conflictError) Error() string {
 // come from the host if it has them, because the operator may have edited them, or used another
 // authority.
 func (d *deployment) completeFolders(ctx context.Context) error {
+	if d.isMigrated { // no file of theirs is generated
+		return nil
+	}
 	restored := map[string][]byte{}
 	for _, h := range d.hosts {
 		for _, name := range cluster.StandardFiles {
@@ -262,7 +282,7 @@ func (d *deployment) completeFolders(ctx context.Context) error {
 			if err != nil {
 				return command.FileError{Err: err}
 			}
-			if ours != nil || !cluster.IsHostsOwn(name) || h.has[name] == "" {
+			if ours != nil || !d.cluster.IsHostsOwn(name) || h.has[name] == "" {
 				continue
 			}
 			restored[path], err = d.installedFile(ctx, h, name)

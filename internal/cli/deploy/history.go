@@ -41,7 +41,7 @@ func History(ctx context.Context, out io.Writer, c *cluster.Cluster, o Options) 
 		}
 		for _, name := range slices.Sorted(maps.Keys(h.current.Files)) {
 			if h.recordWith(name) == nil {
-				terminal.Fprintf(out, "%s/%s was changed on %s after deployment %d\n", confDir, name, h.name,
+				terminal.Fprintf(out, "%s was changed on %s after deployment %d\n", h.pathOf(name), h.name,
 					h.current.Number)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,13 +18,15 @@ import (
 )
 
 // environmentFile has the service's variables.
-const environmentFile = "environment"
+const environmentFile = cluster.EnvironmentFile
 
 // earlierChange is the reason for a restart that an interrupted run has left.
 const earlierChange = "an earlier change"
 
 // files is the content of a conf directory, by name.
 type files map[string][]byte
+
+func (f files) names() []string { return slices.Sorted(maps.Keys(f)) }
 
 // host is one machine: what it has, what it should have, and the steps between the two.
 type host struct {
@@ -35,6 +38,7 @@ type host struct {
 	config    *config.Config // of wanted
 	oldConfig *config.Config // of installed; nil if those are invalid, or not a cluster's
 	outside   *surroundings  // nil in tests
+	migrated  *layout        // nil unless the host runs its owner's files
 
 	current *record   // nil if the host has finished no deployment
 	records []*record // oldest first
@@ -50,6 +54,8 @@ type host struct {
 	status     *status  // nil if the broker does not answer
 	listening  []string // the machine's open TCP ports
 	hasOwnHTTP bool     // --http replaces the console's port of the file
+	// consolePort is the port of the network console that the broker must open after its steps, or "".
+	consolePort string
 
 	pack       *packageFile // nil if newPackage is ""
 	newPackage string       // the name and version to install, or ""
@@ -73,7 +79,7 @@ type status struct {
 func (h *host) isRunning() bool { return h.pid != "0" }
 
 // isSetUp reports whether the host has a cluster's files, and not merely those of the package.
-func (h *host) isSetUp() bool { return h.has[cluster.HostFile] != "" }
+func (h *host) isSetUp() bool { return h.migrated != nil || h.has[cluster.HostFile] != "" }
 
 // restarts reports whether the steps interrupt a running broker.
 func (h *host) restarts() bool {
@@ -86,33 +92,44 @@ func (h *host) hasSteps() bool { return h.restarts() || h.start || h.hasChanges(
 
 // survey asks a host what it has.
 func (d *deployment) survey(ctx context.Context, name string) (*host, error) {
-	var s script
-	for _, function := range []string{"lock", "report_service", "report_broker", "report_digests",
+	h := &host{name: name, has: digests{}}
+	if d.isMigrated {
+		if err := d.readUnit(ctx, h); err != nil {
+			return nil, err
+		}
+	}
+	s := h.script()
+	s.call("lock")
+	if d.isMigrated {
+		s.call("find_directory", path.Dir(h.migrated.file))
+	}
+	for _, function := range []string{"report_service", "report_broker", "report_digests",
 		"report_records", "report_installed"} {
 		s.call(function)
 	}
 	if d.pack != nil {
-		d.pack.identify(&s)
+		d.pack.identify(s)
 	}
 	r, err := s.run(ctx, name, d.Timeout)
 	if err != nil {
 		return nil, err
 	}
-	h := &host{name: name, has: digests{}, hasPackage: r.has("installed"),
-		oldPackage: r.text("package"), isEnabled: r.has("enabled"),
-		isCrashing: r.text("state") == "activating"}
+	h.hasPackage = r.has("installed")
+	h.oldPackage = r.text("package")
+	h.isEnabled = r.has("enabled")
+	h.isCrashing = r.text("state") == "activating"
 	err = h.noteBroker(r)
 	if err != nil {
 		return nil, err
 	}
 	for line := range strings.SplitSeq(r.text("digests"), "\n") {
-		digest, file, _ := strings.Cut(line, "  "+confDir+"/")
-		if cluster.IsFileName(file) {
+		digest, file, _ := strings.Cut(line, "  ")
+		if file = path.Base(file); cluster.IsFileName(file) {
 			h.has[file] = digest
 		}
 	}
 	h.lowestPort, _ = strconv.Atoi(r.text("lowest-port")) // without the report, all ports are allowed
-	h.outside = d.surroundingsOf(ctx, name, r)
+	h.outside = d.surroundingsOf(ctx, h, r)
 	if r.has("due") {
 		h.restartFor = []string{earlierChange}
 	}
@@ -124,7 +141,11 @@ func (d *deployment) survey(ctx context.Context, name string) (*host, error) {
 		}
 		h.choosePackage(d.pack, d.offered)
 	}
-	return h, h.noteRecords(r)
+	err = h.noteRecords(r)
+	if err == nil && d.isMigrated {
+		err = h.noteDirectory(r)
+	}
+	return h, err
 }
 
 // surveyAll asks one host at a time, because ssh may ask about a host's key.
@@ -178,8 +199,12 @@ func (d *deployment) content(ctx context.Context, h *host, dir, name, digest str
 	if digest == "" || d.contents[digest] != nil {
 		return d.contents[digest], nil
 	}
-	var s script
-	s.call("report_file", dir+"/"+name)
+	s := h.script()
+	if h.migrated != nil && dir == confDir && name != environmentFile {
+		s.call("report_readable", h.pathOf(name))
+	} else {
+		s.call("report_file", dir+"/"+name)
+	}
 	r, err := s.run(ctx, h.name, d.Timeout)
 	if r.has("content") {
 		d.know(r["content"])
@@ -197,8 +222,8 @@ func (d *deployment) versions(h *host, name string) [][]byte {
 func (d *deployment) installedFile(ctx context.Context, h *host, name string) ([]byte, error) {
 	data, err := d.content(ctx, h, confDir, name, h.has[name])
 	if err == nil && data == nil && h.has[name] != "" {
-		err = fmt.Errorf("%s/%s on %s is being changed, or is larger than 4 MiB; repeat the command, or"+
-			" move that file away", confDir, name, h.name)
+		err = fmt.Errorf("%s on %s is being changed, or is larger than 4 MiB; repeat the command, or"+
+			" move that file away", h.pathOf(name), h.name)
 	}
 	return data, err
 }
@@ -207,7 +232,7 @@ func (d *deployment) installedFile(ctx context.Context, h *host, name string) ([
 func (d *deployment) readInstalled(ctx context.Context, h *host) (err error) {
 	h.installed = files{}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(h.wanted)), h.removed) {
-		if name != cluster.HostKeyFile && h.has[name] != "" {
+		if name != d.cluster.KeyFile() && h.has[name] != "" {
 			h.installed[name], err = d.installedFile(ctx, h, name)
 		}
 		if err != nil {
@@ -218,11 +243,11 @@ func (d *deployment) readInstalled(ctx context.Context, h *host) (err error) {
 }
 
 // change begins a script that changes a host.
-func (d *deployment) change() *script {
-	var s script
+func (d *deployment) change(h *host) *script {
+	s := h.script()
 	s.call("lock")
 	s.call("still_held", d.token)
-	return &s
+	return s
 }
 
 // runChange runs a script from change, and notes the state of the broker afterwards.
@@ -238,7 +263,7 @@ func (d *deployment) runChange(ctx context.Context, h *host, s *script) (reports
 // apply takes a host's steps. A restart is noted before the change that needs it, so that the next
 // run makes up for it after an interruption.
 func (d *deployment) apply(ctx context.Context, h *host) error {
-	s := d.change()
+	s := d.change(h)
 	switch {
 	case h.isRunning() || !h.hasChanges():
 	case h.isCrashing: // whatever systemd has started since the survey has the files that fail
@@ -297,6 +322,10 @@ func (h *host) stageFiles(s *script) {
 	for _, name := range h.changed {
 		s.send(h.wanted[name], "receive_file", name)
 	}
+	if h.migrated != nil {
+		h.checkAsService(s)
+		return
+	}
 	// A link to the service's file would make the check take it for that file.
 	s.send(h.wanted[cluster.BrokerFile], "receive_file", cluster.BrokerFile)
 	variables := []string{"ACTIVEMQ_BASE=" + serviceBase}
@@ -308,7 +337,7 @@ func (h *host) stageFiles(s *script) {
 
 // finish makes a deployment the current one of a host, which has some files.
 func (d *deployment) finish(ctx context.Context, h *host, r *record, has digests) error {
-	s := d.change()
+	s := d.change(h)
 	h.openEntry(s, r, has)
 	s.call("finish_entry", slices.Sorted(maps.Keys(has))...)
 	_, err := s.run(ctx, h.name, d.Timeout)

@@ -2,7 +2,8 @@
 set -eu
 umask 077
 cd /
-conf=/etc/hopwire
+etc=/etc/hopwire
+conf=$etc
 # New files wait here, on the same file system, so that each arrives by a rename.
 deploy_stage=$conf/.deploy
 # It has the id of a broker's process that needs a restart. Any restart settles that.
@@ -77,7 +78,7 @@ report_broker() {
 }
 
 report_service() {
-  if [ -d $conf ] && command -v hopwire >/dev/null; then echo | report installed; fi
+  if [ -d $etc ] && command -v hopwire >/dev/null; then echo | report installed; fi
   if systemctl is-enabled --quiet hopwire 2>/dev/null; then echo | report enabled; fi
   if is_restart_due; then echo | report due; fi
   systemctl show --property ActiveState hopwire | cut -d= -f2 | report state
@@ -85,7 +86,7 @@ report_service() {
     cat /proc/sys/net/ipv4/ip_unprivileged_port_start 2>/dev/null | report lowest-port
   fi
   unit_variables | variable_names | report unit-variables
-  cat $conf/environment 2>/dev/null | variable_names | report file-variables
+  cat $etc/environment 2>/dev/null | variable_names | report file-variables
 }
 
 may_open_low_ports() {
@@ -93,12 +94,12 @@ may_open_low_ports() {
     2>/dev/null | grep -q '^User=\(root\|0\|\)$\|cap_net_bind_service'
 }
 
-# unit_variables prints the variables of the unit and its drop-ins, without those in $conf.
+# unit_variables prints the variables of the unit and its drop-ins, without those in $etc.
 unit_variables() {
   systemctl show --property Environment hopwire | cut -d= -f2- | xargs -r printf '%s\n'
   systemctl show --property EnvironmentFiles hopwire |
     sed -n 's/^EnvironmentFiles\?=\(.*\) (ignore_errors=.*/\1/p' | while read -r path; do
-    if [ "$path" != $conf/environment ] && [ -f "$path" ]; then cat "$path"; echo; fi
+    if [ "$path" != $etc/environment ] && [ -f "$path" ]; then cat "$path"; echo; fi
   done
 }
 
@@ -117,7 +118,7 @@ report_digests() {
 report_file() { if [ -f "$1" ]; then head -c 4194304 "$1" | report content; fi; }
 
 report_records() {
-  if [ -f $conf/$current ]; then report current <$conf/$current; fi
+  if [ -f $etc/$current ]; then report current <$etc/$current; fi
   grep -sH '' "$deployments"/*/record.json "$deployments"/*/state | report records
   ls $packages 2>/dev/null | report packages
 }
@@ -235,13 +236,30 @@ open_entry() {
   remember $current
 }
 
+# place_of NAME: prints where a file is installed.
+place_of() { echo "$conf/$1"; }
+
+# keep_file NAME COPY: copies an installed file, with its owner and mode, to a place of root's.
+keep_file() { cp -pT --remove-destination "$(place_of "$1")" "$2"; }
+
+# put_file SOURCE PLACE: replaces a file by a rename.
+put_file() {
+  next=${2%/*}/.hopwire-next
+  cp -pT --remove-destination "$1" "$next"
+  sync "$next"
+  mv -fT "$next" "$2"
+}
+
+# publish_record shows the broker the current record, if that is not beside its configuration.
+publish_record() { :; }
+
 # remember NAME...: notes how some files were before the deployment first changed them.
 remember() {
   for name; do
     if [ -e "$entry/before/$name" ] || [ -e "$entry/added/$name" ]; then
       continue
-    elif [ -f "$conf/$name" ]; then
-      cp -p "$conf/$name" "$entry/copy"
+    elif [ -f "$(place_of "$name")" ]; then
+      keep_file "$name" "$entry/copy"
       sync "$entry/copy"
       mv "$entry/copy" "$entry/before/$name"
     else
@@ -264,16 +282,17 @@ install_files() {
 
 remove_files() {
   remember "$@"
-  for name; do rm -f "$conf/$name"; done
+  for name; do rm -f "$(place_of "$name")"; done
 }
 
 # finish_entry NAME...: keeps these files, and makes the open deployment the current one.
 finish_entry() {
   mkdir -p "$entry/conf"
-  for name; do cp -p "$conf/$name" "$entry/conf/"; done
-  install -o hopwire -m 600 "$entry/record.json" $conf/$current.new
-  sync $conf/$current.new "$entry/record.json" "$entry"/conf/*
-  mv $conf/$current.new $conf/$current
+  for name; do keep_file "$name" "$entry/conf/$name"; done
+  install -o hopwire -m 600 "$entry/record.json" $etc/$current.new
+  sync $etc/$current.new "$entry/record.json" "$entry"/conf/*
+  mv $etc/$current.new $etc/$current
+  publish_record
   echo done >"$entry/state"
   # Failed deployments do not count, or a series of them would displace all the good ones.
   count=0
@@ -290,12 +309,11 @@ restore_entry() {
   [ -d "$entry" ] || return 0
   for name in $(ls -A "$entry/before" | grep -vx activemq.xml) activemq.xml; do
     [ -f "$entry/before/$name" ] || continue
-    cp -p "$entry/before/$name" $conf/.restored
-    sync $conf/.restored
-    mv -f $conf/.restored "$conf/$name"
+    put_file "$entry/before/$name" "$(place_of "$name")"
   done
-  for name in $(ls -A "$entry/added"); do rm -f "$conf/$name"; done
-  sync $conf
+  for name in $(ls -A "$entry/added"); do rm -f "$(place_of "$name")"; done
+  publish_record
+  sync $conf $etc
   echo failed >"$entry/state"
 }
 

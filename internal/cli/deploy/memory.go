@@ -84,7 +84,7 @@ func (d *deployment) saveMemory() error {
 	m.Contents = map[string][]byte{}
 	for _, h := range m.Hosts {
 		for name, digest := range h.Files {
-			if data := d.contents[digest]; data != nil && name != cluster.HostKeyFile {
+			if data := d.contents[digest]; data != nil && name != d.cluster.KeyFile() {
 				m.Contents[digest] = data
 			}
 		}

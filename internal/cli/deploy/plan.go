@@ -3,6 +3,7 @@ package deploy
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -18,13 +19,21 @@ func (h *host) plan(file string, o Options) (err error) {
 	// A broker follows these by itself, and restartReasons judges what the configuration reads.
 	followed := map[string]bool{cluster.HostKeyFile: true, cluster.TrustFile: true,
 		cluster.ConsoleUsersFile: true}
-	h.config, err = config.Load(file, h.options(h.wanted, file, followed))
+	if h.migrated != nil {
+		followed = map[string]bool{config.NetworkConsoleKey: true, config.NetworkConsoleTrust: true,
+			config.NetworkConsoleUsers: true, config.NetworkConsolePeers: true}
+	}
+	h.config, err = config.Load(file, h.options(h.wanted, file, followed).Options)
 	if err != nil {
 		return command.FileError{Err: err}
 	}
 	h.changed = h.changedFiles()
 	if h.isSetUp() { // the new files may repair a configuration that does not load
-		h.oldConfig, _ = config.Load(file, h.options(h.installed, file, followed))
+		h.oldConfig, _ = config.Load(file, h.options(h.installed, file, followed).Options)
+	}
+	delete(followed, path.Base(h.config.EnvFile)) // a broker reads Java's options only when it starts
+	if err := h.refuseUntaken(); err != nil {
+		return err
 	}
 	if port := h.forbiddenPort(); port != "" {
 		return fmt.Errorf("no host was changed: the service on %s may not open port %s; choose a port"+
@@ -42,11 +51,12 @@ func (h *host) plan(file string, o Options) (err error) {
 	if len(h.changed)+len(h.removed) == 0 {
 		return nil
 	}
-	if h.isForeign() {
+	if h.migrated == nil && h.isForeign() {
 		return h.mustStop("trusts no CA of this ca.pem, so it may belong to another cluster")
 	}
 	for _, name := range slices.Concat(h.changed, h.removed) {
-		isStale := !followed[name] && h.has[name] != "" // no broker has read a new file
+		// No broker has read a new file. But beside ActiveMQ's files, some count by their names alone.
+		isStale := !followed[name] && (h.has[name] != "" || h.migrated != nil)
 		switch {
 		case name == environmentFile:
 			isStale = !maps.Equal(h.installed.variables(), h.wanted.variables())
@@ -95,6 +105,12 @@ func (h *host) planChangeFrom(old *config.Config) error {
 	}
 	h.settings = old.Broker().Differences(h.config.Broker())
 	h.restartFor = append(h.restartFor, restartReasons(old, h.config)...)
+	// A broker that follows its file would break a link some time after the host has been judged.
+	const links = "networkConnectors"
+	if h.migrated != nil && slices.Contains(h.settings, links) &&
+		!slices.Contains(h.restartFor, links) {
+		h.restartFor = append(h.restartFor, links)
+	}
 	return nil
 }
 

@@ -71,6 +71,7 @@ func (h *host) openedPorts(takesClients bool) (ports []string) {
 	if !h.hasOwnHTTP {
 		ports = consolePorts(h.config)
 	}
+	ports = append(ports, h.consolePort)
 	if takesClients {
 		for _, t := range configcheck.Opened(h.config.Broker()) {
 			ports = append(ports, t.URI.Port)

@@ -42,8 +42,10 @@ func (h *host) notJoined(all []*host) string {
 	switch {
 	case h.status == nil:
 		return "its broker does not answer"
-	case h.status.Group != nil:
+	case h.status.Group != nil && (h.migrated == nil || h.notInGroup() != ""):
 		return h.notInGroup()
+	case h.migrated != nil:
+		return h.notLinkedAgain(all)
 	case h.status.Waits != "":
 		return h.status.Waits
 	}
@@ -199,6 +201,6 @@ func (h *host) restartRank(all []*host) int {
 	if h.status != nil && h.status.Group != nil {
 		role = h.status.Group.Role
 	}
-	return slices.Index([]bool{h.notJoined(all) != "", role == manage.RoleLearner,
+	return slices.Index([]bool{h.notJoined(all) != "", role == manage.RoleLearner, h.isSlave(),
 		role != manage.RoleMaster, true}, true)
 }

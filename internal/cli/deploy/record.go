@@ -22,8 +22,13 @@ const (
 	deploymentsDir = "/var/lib/hopwire-deploy/deployments"
 )
 
-// recordFormat rises when an earlier release would misread a record.
-const recordFormat = 1
+// The format of a record rises when an earlier release would misread the record.
+const (
+	clusterFormat = 1
+	// migratedFormat is for migrated hosts. Release 0.10.0 would look for their files in confDir.
+	migratedFormat = 2
+	newestFormat   = migratedFormat
+)
 
 // maxChanges limits the changes that a record lists.
 const maxChanges = 50
@@ -46,7 +51,7 @@ func digestsOf(f files) digests {
 }
 
 // record describes one deployment on one host. It contains no secret. All hosts have the same
-// record, apart from Files and ReplacedPackage.
+// record, apart from Files, ReplacedPackage and Links.
 type record struct {
 	Format int `json:"format"`
 	deployed.Record
@@ -67,6 +72,8 @@ type record struct {
 	// Sources has the cluster.PublicSources, by path. It is empty for files that a host was found
 	// with.
 	Sources map[string]string `json:"sources,omitempty"`
+	// Links are the bridges that a migrated host had before the deployment, such as "to mq2".
+	Links []string `json:"links,omitempty"`
 
 	state string
 }
@@ -138,7 +145,7 @@ func (h *host) noteRecords(r reports) error {
 			h.records = append(h.records, kept)
 		}
 	}
-	if h.current != nil && h.current.Format > recordFormat {
+	if h.current != nil && h.current.Format > newestFormat {
 		return fmt.Errorf("%s has a deployment that a newer Hopwire has recorded; use that version",
 			h.name)
 	}
@@ -182,7 +189,10 @@ func (d *deployment) newestBegun() *record {
 
 // newRecord returns the record that follows last, which may be nil.
 func (d *deployment) newRecord(last *record) *record {
-	r := &record{Format: recordFormat}
+	r := &record{Format: clusterFormat}
+	if d.isMigrated {
+		r.Format = migratedFormat
+	}
 	r.Deployment = manage.Deployment{Number: 1, ID: newID(), Cluster: newID(), Author: d.Author,
 		TimeMs: d.begun.UnixMilli()}
 	if last != nil {
@@ -288,6 +298,7 @@ func (d *deployment) contentDigest(sources map[string]string) (string, error) {
 func (h *host) openEntry(s *script, r *record, has digests) {
 	own := *r
 	own.Files = has
+	own.Links = h.before.links
 	own.ReplacedPackage = ""
 	if h.newPackage != "" {
 		own.ReplacedPackage = h.oldPackage

@@ -16,10 +16,12 @@ type hostBefore struct {
 	// flaws are those that the steps have not caused, and that therefore do not fail the host.
 	flaws []string
 	seen  seenHost // what the folder had seen there
+	links []string // that a migrated host must have again
 }
 
 func (h *host) noteBefore(all []*host) {
 	h.before = hostBefore{pid: h.pid, hadJoined: h.isRunning() && h.notJoined(all) == ""}
+	h.noteLinks()
 	if h.unfinished() != nil || h.oldConfig == nil {
 		return // an interrupted run may have caused the flaws
 	}
@@ -99,7 +101,7 @@ func (d *deployment) restore(ctx context.Context, h *host) error {
 	if err != nil {
 		return err
 	}
-	s := d.change()
+	s := d.change(h)
 	switch {
 	case !wasRunning:
 		s.call("stop")
@@ -131,11 +133,14 @@ func (d *deployment) restore(ctx context.Context, h *host) error {
 	if err != nil || (!wasRunning && !h.isCrashing) {
 		return err
 	}
-	s = d.change()
+	s = d.change(h)
 	s.call("revive")
 	_, err = d.runChange(ctx, h, s)
 	if err != nil || !h.before.hadJoined {
 		return err
+	}
+	if h.isSlave() { // its successor may have the files that fail, and is restored next
+		h.before.links = nil
 	}
 	return d.awaitJoined(ctx, h)
 }

@@ -51,7 +51,7 @@ func (d *deployment) recordFound(ctx context.Context) error {
 				has[name] = h.has[name]
 			}
 		}
-		asFound := host{name: h.name} // the steps of h belong to the next deployment
+		asFound := host{name: h.name, migrated: h.migrated} // the steps of h belong to the next deployment
 		err := d.finish(ctx, &asFound, d.found, has)
 		if err != nil {
 			return err
@@ -164,6 +164,13 @@ func (d *deployment) restartEach(ctx context.Context, hosts []*host) error {
 		if err != nil {
 			return err
 		}
+		if h.migrated != nil { // the earlier hosts may have ended a link on purpose, or their turn
+			err = d.refresh(ctx, h)
+			h.noteLinks()
+		}
+		if err != nil {
+			return err
+		}
 		terminal.Fprintf(d.out, "%s: restarting\n", h.name)
 		isTrial := h.isMaster() && !h.slaveTakesClients()
 		err = d.apply(ctx, h)
@@ -171,8 +178,9 @@ func (d *deployment) restartEach(ctx context.Context, hosts []*host) error {
 			err = d.awaitReady(ctx, h)
 		}
 		switch {
-		case err != nil && isTrial:
-			// Only this restart has made one of the earlier hosts open its ports, so all are in doubt.
+		case err != nil && (isTrial || (len(h.before.links) > 0 && h.isSlave())):
+			// Only this restart has made one of the earlier hosts open its ports or its bridges, so all
+			// are in doubt.
 			return d.giveUp(ctx, err, append([]*host{h}, hosts[:i]...))
 		case err != nil:
 			return d.giveUp(ctx, err, []*host{h})
@@ -219,6 +227,11 @@ func (d *deployment) awaitProcess(ctx context.Context, h *host, pid string) erro
 	begun := time.Now()
 	isExplained := false
 	for {
+		if len(h.before.links) > 0 && h.isSlave() { // another host has taken its links over
+			if err := d.refreshAll(ctx); err != nil {
+				return err
+			}
+		}
 		why := h.notJoined(d.hosts)
 		switch {
 		case !h.isRunning() || h.pid != pid:

@@ -11,7 +11,7 @@ import (
 
 	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/service"
-	"hopwire/internal/config"
+	"hopwire/internal/setup/configcheck"
 )
 
 // serviceBase is ${activemq.base} in the packaged service.
@@ -30,21 +30,21 @@ type surroundings struct {
 	err  error // the first failure of ask
 }
 
-func (d *deployment) surroundingsOf(ctx context.Context, host string, r reports) *surroundings {
+func (d *deployment) surroundingsOf(ctx context.Context, h *host, r reports) *surroundings {
 	// The folder stands in for the service's own directories.
 	unitNames := cluster.Without(strings.Fields(r.text("unit-variables")), []string{"ACTIVEMQ_BASE"})
 	x := &surroundings{unitNames: unitNames, fileNames: strings.Fields(r.text("file-variables")),
 		used: map[string]string{}}
 	answers := map[string][]byte{}
 	x.ask = func(function, argument string) []byte {
-		data, isKnown := answers[argument]
+		data, isKnown := answers[function+argument]
 		if !isKnown && x.err == nil {
-			var s script
+			s := h.script()
 			s.call(function, argument)
 			var r reports
-			r, x.err = s.run(ctx, host, d.Timeout)
+			r, x.err = s.run(ctx, h.name, d.Timeout)
 			data = r["content"]
-			answers[argument] = data
+			answers[function+argument] = data
 		}
 		return data
 	}
@@ -80,11 +80,14 @@ func (h *host) variablesFor(f files) map[string]string {
 
 // options read a configuration as the service would, with f in place of the directory of file.
 // They note the names in f that are read.
-func (h *host) options(f files, file string, read map[string]bool) config.Options {
+func (h *host) options(f files, file string, read map[string]bool) configcheck.Options {
+	if h.migrated != nil {
+		return h.migratedOptions(f, file, read)
+	}
 	dir, _ := filepath.Abs(filepath.Dir(file)) // the directory has just been read
 	variables := f.variables()
 	fileStays := f[environmentFile] == nil && !slices.Contains(h.removed, environmentFile)
-	return config.Options{OneHop: true,
+	return configcheck.Options{OneHop: true,
 		LookupEnv: func(name string) (string, bool) {
 			if value, isSet := variables[name]; isSet {
 				return value, true

@@ -167,15 +167,19 @@ func (d *deployment) namesOn(h *host) []string {
 		slices.Collect(maps.Keys(d.memory.Hosts[h.name].Files)))
 	if h.current != nil {
 		names = slices.AppendSeq(names, maps.Keys(h.current.Files))
-	} else if len(h.wanted) == 0 { // nothing says which files the lost folder had
-		for name := range h.has {
-			if !strings.Contains(name, ".dpkg-") && !strings.Contains(name, ".rpm") {
+	} else if len(h.wanted) == 0 || (d.isMigrated && d.memory.Hosts[h.name].Files == nil) {
+		for name := range h.has { // nothing says which files belong in the folder
+			if !isPackageLeftover(name) {
 				names = append(names, name)
 			}
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+func isPackageLeftover(name string) bool {
+	return strings.Contains(name, ".dpkg-") || strings.Contains(name, ".rpm")
 }
 
 // mergeFile merges one file of a host.
@@ -211,7 +215,7 @@ func (d *deployment) mergeFile(ctx context.Context, in *incoming, h *host, name 
 	if r := h.recordWith(name); r != nil {
 		in.noteFrom(r)
 	} else if !isRestored {
-		in.edits = append(in.edits, fmt.Sprintf("%s/%s was changed on %s", confDir, name, h.name))
+		in.edits = append(in.edits, fmt.Sprintf("%s was changed on %s", h.pathOf(name), h.name))
 	}
 	return nil
 }
@@ -289,15 +293,19 @@ func (d *deployment) pathOf(in *incoming, h *host, name string) string {
 	}
 	differs := func(other *host) bool { return other.isSetUp() && other.has[name] != h.has[name] }
 	switch {
-	case cluster.IsHostsOwn(name):
+	case d.cluster.IsHostsOwn(name):
 		return own
 	case exists(shared):
 		return shared
 	case exists(own):
 		return own
+	case d.isMigrated && slices.ContainsFunc(d.hosts, differs):
+		return own // hand-written files that differ are never merged into one
+	case d.isMigrated && len(d.hosts) == len(d.cluster.Hosts):
+		return shared
 	case h.current != nil && slices.Contains(h.current.Shared, name):
 		return shared
-	case h.current == nil && !slices.ContainsFunc(d.hosts, differs):
+	case h.current == nil && !d.isMigrated && !slices.ContainsFunc(d.hosts, differs):
 		return shared
 	}
 	return own
@@ -335,7 +343,7 @@ func (d *deployment) refuseUnseen(ctx context.Context) error {
 func (d *deployment) belongsElsewhere(ctx context.Context, h *host) (bool, error) {
 	last := d.memory.Last
 	isSameCluster := last != nil && h.current != nil && last.Cluster == h.current.Cluster
-	if !h.isSetUp() || isSameCluster || h.wanted[cluster.TrustFile] == nil {
+	if !h.isSetUp() || d.isMigrated || isSameCluster || h.wanted[cluster.TrustFile] == nil {
 		return false, nil
 	}
 	trusted, err := d.installedFile(ctx, h, cluster.TrustFile)

@@ -51,9 +51,11 @@ func (h *host) changesInWords(connections map[string]int) (all []string) {
 		old, now := h.installed[name], h.wanted[name]
 		var said []string
 		switch {
-		case name == cluster.HostKeyFile:
+		case name == config.NetworkConsoleKey && h.has[name] == "":
+			said = []string{"adds the network console"}
+		case name == cluster.HostKeyFile, name == config.NetworkConsoleKey:
 			said = []string{"replaces the certificate of " + h.name}
-		case name == cluster.ConsoleUsersFile:
+		case name == cluster.ConsoleUsersFile, name == config.NetworkConsoleUsers:
 			said = listChanges("the console's user", properties.Decode(string(old)),
 				properties.Decode(string(now)))
 		case name == cluster.TrustFile:

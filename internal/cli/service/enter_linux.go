@@ -81,7 +81,7 @@ func (s *Service) identity() (id identity, err error) {
 		return id, err
 	}
 	names := append([]string{cmp.Or(s.Group, account.Gid)}, memberships...)
-	for _, name := range append(names, s.extraGroups...) {
+	for _, name := range append(names, s.ExtraGroups...) {
 		gid, err := groupID(name)
 		if err != nil {
 			return id, err

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -31,11 +32,12 @@ type Service struct {
 	Directory   string // the working directory
 	Variables   map[string]string
 	Defines     map[string]string // the -D options
+	Command     []string          // the program and its arguments
+	ExtraGroups []string
 	// Unread is why a file with further variables could not be read, or nil.
 	Unread error
 
 	stateDirectory string
-	extraGroups    []string
 }
 
 // Of returns the service that runs a configuration file, or nil if there is none.
@@ -46,13 +48,7 @@ func find(dirs []string, file string) *Service {
 	if err != nil {
 		return nil
 	}
-	all := readSettings(dirs)
-	s := &Service{User: all.last("User"), Group: all.last("Group"),
-		Directory:      filepath.Join("/", strings.TrimPrefix(all.last("WorkingDirectory"), "-")),
-		stateDirectory: filepath.Join("/var/lib", all.last("StateDirectory")),
-		extraGroups:    all.words("SupplementaryGroups")}
-	s.readVariables(all)
-	args := s.expand(all.words("ExecStart"))
+	s := readSettings(dirs).service(spring.ReadRegularFile)
 	namesFile := func(arg string) bool {
 		path := strings.TrimPrefix(strings.TrimPrefix(arg, "xbean:"), "file:")
 		if !filepath.IsAbs(path) {
@@ -61,11 +57,18 @@ func find(dirs []string, file string) *Service {
 		info, err := os.Stat(path)
 		return err == nil && os.SameFile(info, given)
 	}
-	if !slices.ContainsFunc(args, namesFile) {
+	if !slices.ContainsFunc(s.Command, namesFile) {
 		return nil
 	}
-	s.Defines = definesIn(args)
 	return s
+}
+
+// Parse returns the service of another machine. text is the unit, followed by its drop-ins, as
+// systemctl cat prints them. readFile reads an EnvironmentFile on that machine.
+func Parse(text []byte, readFile func(path string) ([]byte, error)) *Service {
+	all := settings{}
+	all.add(text)
+	return all.service(readFile)
 }
 
 // settings has the values of each key of the section [Service], in their order.
@@ -79,6 +82,31 @@ func (s settings) last(key string) string {
 }
 
 func (s settings) words(key string) []string { return split(strings.Join(s[key], " ")) }
+
+func (s settings) service(readFile func(path string) ([]byte, error)) *Service {
+	out := &Service{User: s.last("User"), Group: s.last("Group"),
+		Directory:      path.Join("/", strings.TrimPrefix(s.last("WorkingDirectory"), "-")),
+		stateDirectory: path.Join("/var/lib", s.last("StateDirectory")),
+		ExtraGroups:    s.words("SupplementaryGroups")}
+	out.readVariables(s, readFile)
+	out.Command = out.expand(s.words("ExecStart"))
+	out.Defines = definesIn(out.Command)
+	return out
+}
+
+// add applies the text of a unit or a drop-in. Like systemd, it skips what it cannot read.
+func (s settings) add(text []byte) {
+	options, _ := unit.DeserializeOptions(bytes.NewReader(text))
+	for _, o := range options {
+		switch {
+		case o.Section != "Service":
+		case o.Value == "":
+			delete(s, o.Name)
+		default:
+			s[o.Name] = append(s[o.Name], strings.ReplaceAll(o.Value, "\\\n", " "))
+		}
+	}
+}
 
 // readSettings reads the unit, and then its drop-ins in the order of their names.
 func readSettings(dirs []string) settings {
@@ -98,16 +126,7 @@ func readSettings(dirs []string) settings {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		// Like systemd, this goes on without what it cannot read.
 		data, _ := spring.ReadRegularFile(files[name])
-		options, _ := unit.DeserializeOptions(bytes.NewReader(data))
-		for _, o := range options {
-			switch {
-			case o.Section != "Service":
-			case o.Value == "":
-				delete(all, o.Name)
-			default:
-				all[o.Name] = append(all[o.Name], strings.ReplaceAll(o.Value, "\\\n", " "))
-			}
-		}
+		all.add(data)
 	}
 	return all
 }
@@ -118,14 +137,14 @@ func isMasked(path string) bool {
 	return target == os.DevNull
 }
 
-func (s *Service) readVariables(all settings) {
+func (s *Service) readVariables(all settings, readFile func(path string) ([]byte, error)) {
 	s.Variables = map[string]string{}
 	for _, word := range all.words("Environment") {
 		name, value, _ := strings.Cut(word, "=")
 		s.Variables[name] = value
 	}
 	for _, path := range all["EnvironmentFile"] {
-		data, err := spring.ReadRegularFile(strings.TrimPrefix(path, "-"))
+		data, err := readFile(strings.TrimPrefix(path, "-"))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			s.Unread = err
 		}

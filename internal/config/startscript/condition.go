@@ -64,7 +64,7 @@ func (s *shell) binary(c *syntax.BinaryCmd) truth {
 func (s *shell) testExpression(expression syntax.TestExpr) truth {
 	switch e := expression.(type) {
 	case *syntax.Word:
-		return test([]string{s.expand(e)})
+		return s.test([]string{s.expand(e)})
 	case *syntax.ParenTest:
 		return s.testExpression(e.X)
 	case *syntax.UnaryTest:
@@ -72,7 +72,7 @@ func (s *shell) testExpression(expression syntax.TestExpr) truth {
 			return s.testExpression(e.X).not()
 		}
 		if word, isWord := e.X.(*syntax.Word); isWord {
-			return test([]string{e.Op.String(), s.expand(word)})
+			return s.test([]string{e.Op.String(), s.expand(word)})
 		}
 	case *syntax.BinaryTest:
 		left, isWord := e.X.(*syntax.Word)
@@ -92,7 +92,7 @@ func (s *shell) testExpression(expression syntax.TestExpr) truth {
 }
 
 // test evaluates the arguments of the test command.
-func test(args []string) truth {
+func (s *shell) test(args []string) truth {
 	switch {
 	case len(args) == 0:
 		return no
@@ -103,10 +103,16 @@ func test(args []string) truth {
 	case len(args) == 2 && args[0] == "-z":
 		return nonEmpty(args[1]).not()
 	case args[0] == "!":
-		return test(args[1:]).not()
+		return s.test(args[1:]).not()
 	case slices.ContainsFunc(args, isUnknown):
 		return unknown
 	case len(args) == 2 && slices.Contains([]string{"-e", "-f", "-r", "-d", "-s"}, args[0]):
+		if s.in.ReadRemote != nil && args[0] == "-d" {
+			return unknown
+		}
+		if s.in.ReadRemote != nil {
+			return truthOf(s.in.exists(args[1]))
+		}
 		info, err := os.Stat(args[1])
 		if os.IsPermission(err) { // ActiveMQ's user may be able to see it
 			return unknown

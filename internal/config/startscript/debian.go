@@ -36,11 +36,12 @@ func (in Installation) debianOptions() []string {
 // So the base that the package gives each instance does not move the instance's ACTIVEMQ_DATA.
 func (in Installation) DebianDirectories(base string, log *finding.Log) map[string]string {
 	noEnvironment := func(string) (string, bool) { return "", false }
-	options := slices.DeleteFunc(in.debianOptions(), func(path string) bool { return !exists(path) })
+	options := slices.DeleteFunc(in.debianOptions(),
+		func(path string) bool { return !in.exists(path) })
 	s := newShell(in, noEnvironment, log)
 	s.preset = map[string]string{"INSTANCE": in.DebianInstance(),
 		"ACTIVEMQ_CONFIG_DIR": in.Directories["ACTIVEMQ_CONF"]}
-	if path := in.Root + "/etc/default/activemq"; exists(path) {
+	if path := in.Root + "/etc/default/activemq"; in.exists(path) {
 		s.include(path)
 	}
 	for _, path := range slices.Backward(options) {

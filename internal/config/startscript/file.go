@@ -1,6 +1,7 @@
 package startscript
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,8 @@ type Installation struct {
 	Directories map[string]string
 	// Root is put before the paths of system-wide files. It is "" except in tests.
 	Root string
+	// ReadRemote reads the files of an installation on another machine. It is nil for this machine.
+	ReadRemote func(path string) ([]byte, error)
 }
 
 // Java has the options, variables and directories that the start script passes to the JVM.
@@ -65,18 +68,22 @@ func (in Installation) candidates(lookupEnv LookupEnv) (paths []string) {
 		paths = in.debianOptions()
 	case bin == "/bin", bin == "/usr/bin": // where env is the system's program
 		return nil
-	case exists(filepath.Join(bin, "activemq")): // without it, these files are another broker's
+	case in.exists(filepath.Join(bin, "activemq")): // without it, these files are another broker's
 		paths = []string{in.Root + "/etc/default/activemq"}
 		if home, _ := lookupEnv("HOME"); home != "" {
 			paths = append(paths, filepath.Join(home, ".activemqrc"))
 		}
 	}
 	paths = append(paths, filepath.Join(bin, "setenv"), filepath.Join(bin, "env"))
-	return slices.DeleteFunc(paths, func(path string) bool { return !exists(path) })
+	return slices.DeleteFunc(paths, func(path string) bool { return !in.exists(path) })
 }
 
 // exists reports whether a file is known to exist.
-func exists(path string) bool {
+func (in Installation) exists(path string) bool {
+	if in.ReadRemote != nil {
+		_, err := in.ReadRemote(path)
+		return err == nil
+	}
 	_, err := os.Lstat(path)
 	return err == nil
 }
@@ -123,7 +130,11 @@ func (s *shell) forJava(name string) (string, bool) {
 }
 
 // readText reads a shell script. The error does not name the file.
-func readText(path string) (string, error) {
+func (in Installation) readText(path string) (string, error) {
+	if in.ReadRemote != nil {
+		data, err := in.ReadRemote(path)
+		return charset.Text(data), cmp.Or(errors.Unwrap(err), err)
+	}
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return "", errors.New("not a regular file")
 	}

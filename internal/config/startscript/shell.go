@@ -27,6 +27,7 @@ const unknownMark = "\uFFFF"
 // shell follows the statements of an env file. It runs no command: what depends on one becomes an
 // unknown part of a variable's value.
 type shell struct {
+	in        Installation
 	lookupEnv LookupEnv
 	log       *finding.Log
 	preset    map[string]string // the variables of the start script
@@ -46,7 +47,7 @@ type shell struct {
 }
 
 func newShell(in Installation, lookupEnv LookupEnv, log *finding.Log) *shell {
-	s := &shell{lookupEnv: lookupEnv, log: log, preset: maps.Clone(in.Directories),
+	s := &shell{in: in, lookupEnv: lookupEnv, log: log, preset: maps.Clone(in.Directories),
 		assigned: map[string]string{}, exported: map[string]bool{},
 		origins: map[string]finding.Pos{}, functions: map[string]*syntax.Stmt{}}
 	if instance := in.DebianInstance(); instance != "" {
@@ -66,7 +67,7 @@ func (s *shell) include(path string) {
 		unread(s.at, "it includes more than "+strconv.Itoa(maxFiles)+" files")
 		return
 	}
-	text, err := readText(path)
+	text, err := s.in.readText(path)
 	if err != nil {
 		unread(finding.Pos{File: path}, err.Error())
 		return
@@ -158,9 +159,9 @@ func (s *shell) call(c *syntax.CallExpr) truth {
 	}
 	switch name := s.expand(c.Args[0]); name {
 	case "[":
-		return test(args[:max(0, len(args)-1)])
+		return s.test(args[:max(0, len(args)-1)])
 	case "test":
-		return test(args)
+		return s.test(args)
 	case "true", ":":
 		return yes
 	case "false":

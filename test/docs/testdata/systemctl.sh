@@ -2,18 +2,21 @@
 # Stands in for systemd, which cannot run in the tests' namespaces. It runs the installed unit's
 # command, as its user and with its variables, and restarts it after a failure.
 umask 022
-unit() {
+unit_text() {
   cat /usr/lib/systemd/system/hopwire.service /etc/systemd/system/hopwire.service.d/*.conf \
-    2>/dev/null | sed -n "s/^$1=//p"
+    2>/dev/null || true
 }
+values() { unit_text | sed -n "s/^$1=//p"; }
+unit() { values "$1" | tail -n 1; }
 log=/mnt/hosts/$(hostname).log
 
 supervise() {
   exec </dev/null >>"$log" 2>&1
   cd "$(unit WorkingDirectory)"
   while [ -f /run/hopwire.wanted ]; do
-    install -d -o hopwire -m 700 /run/hopwire
-    env -i $(unit Environment) $(cat /etc/hopwire/environment 2>/dev/null) \
+    install -d -o "$(unit User)" -m 700 /run/hopwire
+    env -i $(values Environment) $(cat /etc/hopwire/environment 2>/dev/null) \
+      env $(values UnsetEnvironment | sed 's/^/-u /') \
       setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups $(unit ExecStart) &
     echo $! >/run/hopwire.new
     mv /run/hopwire.new /run/hopwire.pid
@@ -46,7 +49,29 @@ stop() {
   done
 } 2>/dev/null
 
+# ActiveMQ's service runs /usr/local/bin/run-activemq, which a test writes.
+start_activemq() {
+  setpriv --reuid activemq --regid activemq --clear-groups /usr/local/bin/run-activemq \
+    </dev/null >>"${log%.log}-activemq.log" 2>&1 &
+  echo $! >/run/activemq.pid
+}
+
+stop_activemq() {
+  [ -f /run/activemq.pid ] || return 0
+  kill "$(cat /run/activemq.pid)"
+  while grep -qs activemq "/proc/$(cat /run/activemq.pid)/cmdline"; do sleep 0.1; done
+  rm /run/activemq.pid
+}
+
 case "$*" in
+"cat hopwire") unit_text ;;
+"show --property NeedDaemonReload hopwire") echo NeedDaemonReload=no ;;
+"is-active --quiet activemq activemq@*") [ -f /run/activemq.pid ] ;;
+"is-enabled activemq") cat /etc/activemq.enabled ;;
+"enable activemq") echo enabled >/etc/activemq.enabled ;;
+"enable --now activemq") echo enabled >/etc/activemq.enabled; start_activemq ;;
+"start activemq") start_activemq ;;
+"disable --now activemq") rm -f /etc/activemq.enabled; stop_activemq ;;
 "daemon-reload") ;;
 "show --property MainPID hopwire") echo "MainPID=$(cat /run/hopwire.pid 2>/dev/null || echo 0)" ;;
 "show --property ActiveState hopwire")
@@ -54,7 +79,7 @@ case "$*" in
   elif [ -f /run/hopwire.wanted ]; then echo ActiveState=activating
   else echo ActiveState=inactive; fi ;;
 "show --property User,AmbientCapabilities hopwire") printf 'User=%s\nAmbientCapabilities=\n' "$(unit User)" ;;
-"show --property Environment hopwire") echo Environment=$(unit Environment) ;;
+"show --property Environment hopwire") echo Environment=$(values Environment) ;;
 "show --property EnvironmentFiles hopwire")
   echo "EnvironmentFiles=/etc/hopwire/environment (ignore_errors=yes)" ;;
 "is-enabled --quiet hopwire") [ -f /etc/hopwire.enabled ] ;;
