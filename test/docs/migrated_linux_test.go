@@ -22,7 +22,7 @@ type estate struct{ *operator }
 var estateHosts = hostNames[:3]
 
 const (
-	asApp      = "export HOPWIRE_BROKER_USER=app HOPWIRE_BROKER_PASSWORD=app-secret; "
+	asApp      = " --user app --password app-secret"
 	newPackage = "hopwire_" + server.Version + "_amd64.deb"
 	// describeFiles prints the name, owner, mode, inode and digest of each file of the estate.
 	describeFiles = `for host in mq1 mq2 mq3; do ssh $host "sudo find /opt/activemq/conf /etc/activemq \
@@ -103,7 +103,9 @@ func TestDeployTakesOverMigratedHosts(t *testing.T) {
 		e.restoreABrokenLink()
 	})
 	e.section("Add the console")
+	e.shell("hopwire send orders x --brokerUrl tcp://mq2:61616" + asApp)
 	e.prints(asAdmin+"hopwire pause orders --all-brokers", "broker-mq1.*broker-mq2.*broker-mq3")
+	e.prints("! hopwire status --url https://mq1:8162 --ca prod/admin/ca.pem", "login")
 	e.shell("ssh mq3 sudo -u activemq test -r " + confOf("mq3") + "/network-console.pem")
 }
 
@@ -128,9 +130,8 @@ func (e estate) refuseAMovedStore() {
 	e.prints("cp -a prod moved; sed -i s,/kahadb,/other, moved/mq2/conf/activemq.xml\n"+
 		"! hopwire deploy moved", "no host was changed: the broker on mq2 would get another store")
 	// No file in the directory shows this move, which the next start would make.
-	e.prints(`ssh mq1 'sudo sh -c "sed s,=/opt/activemq$,=/opt/activemq/data, \
-		/etc/systemd/system/hopwire.service.d/override.conf >/etc/systemd/system/hopwire.service.d/z.conf
-		echo ACTIVEMQ_HOME=/opt/activemq | sed s/^/Environment=/ >>/etc/systemd/system/hopwire.service.d/z.conf"'
+	e.prints(`printf '%s\n' [Service] Environment=ACTIVEMQ_{BASE=/opt/activemq/data,HOME=/opt/activemq} |
+		ssh mq1 sudo tee /etc/systemd/system/hopwire.service.d/z.conf
 		! hopwire deploy --restart prod`,
 		"the broker on mq1 would get another store, without the messages in /opt/activemq/data/kahadb")
 	e.shell("ssh mq1 sudo rm /etc/systemd/system/hopwire.service.d/z.conf")
@@ -150,10 +151,10 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 	}
 	e.startActiveMQ()
 	for _, host := range estateHosts {
-		url := " --brokerUrl tcp://" + host + ":61616"
-		e.shell(asApp + "hopwire send ledger from-" + host + url + "; hopwire send old x" + url)
+		url := asApp + " --brokerUrl tcp://" + host + ":61616"
+		e.shell("hopwire send ledger from-" + host + url + "; hopwire send old x" + url)
 	}
-	finish := e.startVerify(asApp, "--only queue tcp://mq1:61616 tcp://mq2:61616 tcp://mq3:61616")
+	finish := e.startVerify("", "--only queue tcp://mq1:61616 tcp://mq2:61616 tcp://mq3:61616"+asApp)
 	for _, host := range estateHosts {
 		e.migrate(host, newPackage)
 	}
@@ -169,8 +170,9 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 		{raiseLimit, ""},
 		{"hopwire deploy prod", "changes memoryUsage from 64.0 MiB to 96.0 MiB.*3 restarted"},
 		{"hopwire deploy --rollback prod", "from 96.0 MiB to 64.0 MiB.*3 restarted"},
-		{"hopwire purge old --all-brokers --url https://mq1:8162 --ca prod/admin/ca.pem --user admin" +
-			" --password-file prod/admin/console-password", "all brokers: queue://old: 3 messages deleted"},
+		{"hopwire purge old --all-brokers --force --url https://mq1:8162 --ca prod/admin/ca.pem" +
+			" --user admin --password-file prod/admin/console-password",
+			"all brokers: queue://old: 3 messages deleted"},
 	} {
 		e.prints(command.line, command.prints)
 	}
@@ -179,7 +181,7 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 		e.shell("ssh " + host + ` 'sudo grep -qz ^HOPWIRE_CLIENTS=any-broker$ \
 			/proc/$(cat /run/hopwire.pid)/environ'`)
 	}
-	e.prints(asApp+"hopwire consumer ledger --messageCount 3 --brokerUrl tcp://mq1:61616 | sort",
+	e.prints("hopwire consumer ledger --messageCount 3 --brokerUrl tcp://mq1:61616"+asApp+" | sort",
 		"from-mq1.*from-mq2.*from-mq3")
 	if e.shell(digests) != before {
 		t.Error("an activemq.xml differs from the one that ActiveMQ had")
@@ -194,7 +196,7 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 func (e estate) startActiveMQ() {
 	e.shell("for host in mq1 mq2 mq3; do ssh $host sudo systemctl enable --now activemq; done")
 	for _, host := range estateHosts {
-		e.await(asApp+"hopwire send probe x --brokerUrl tcp://"+host+":61616", "^sent")
+		e.await("hopwire send probe x --brokerUrl tcp://"+host+":61616"+asApp, "^sent")
 	}
 }
 
@@ -281,4 +283,38 @@ func (e estate) loseTheDirectory() {
 		cd ..; git clone -q prod clone; ! hopwire deploy clone`, "--fetch clone")
 	e.prints("hopwire deploy --fetch clone; hopwire deploy clone", unchanged)
 	e.shell("diff -r prod/shared clone/shared")
+}
+
+// mq1 and mq2 are a master and a slave on one disk, and mq3 dials them with a duplex bridge.
+func TestAMigratedMasterAndSlaveKeepTheirBridge(t *testing.T) {
+	need.Soak(t)
+	e, entered := newEstate(t, "unused")
+	if !entered {
+		return
+	}
+	e.shell(`install -d -m 777 /mnt/disk
+		for host in mq1 mq2; do ssh $host "sudo sed -i '/<networkConnector /,+1d; s/broker-mq./pair/
+			s,[^\"]*/kahadb,/mnt/disk/kahadb,' /opt/activemq/conf/activemq.xml"; done
+		ssh mq3 "sudo sed -i '/to-mq2/,+1d; s,static:[^\"]*,masterslave:(tcp://mq1:61616\,tcp://mq2:61616),
+			s/name=.to-mq1./& duplex=\"true\"/' ` + confOf("mq3") + `/activemq.xml"`)
+	for _, host := range estateHosts {
+		e.migrate(host, newPackage)
+	}
+	const bridgeRuns = `ssh mq3 sudo hopwire status --json | grep -c '"state": "RUNNING"'`
+	e.await(bridgeRuns, "^1\n")
+	e.shell("hopwire deploy --from mq1,mq2,mq3 prod")
+	e.prints(raiseLimit+"; hopwire deploy prod", "mq2: restarting\nmq2: joined.*mq1: joined.*3 restarted")
+
+	// Only the master's restart shows that the bridge no longer reaches the pair.
+	e.keepsFiles(func() {
+		e.prints(`cp -a prod cut; sed -i 's/"tcp:..0.0.0.0:[^"]*"/"tcp:\/\/0.0.0.0:61617"/' cut/mq[12]/conf/*.xml
+			! hopwire deploy --timeout 20s cut`,
+			"its bridge from broker-mq3 does not run again.*the previous files are back on mq., mq.,")
+	})
+	e.await(bridgeRuns, "^1\n")
+	e.prints("hopwire deploy --console 8162 prod", "3 restarted")
+	e.shell("hopwire send orders x --brokerUrl tcp://mq3:61616" + asApp)
+	e.prints(asAdmin+"hopwire pause orders --all-brokers", "broker broker-mq3.*broker pair")
+	e.prints("sed -i '/<networkConnector /,+1d' prod/mq3/conf/activemq.xml; hopwire deploy prod",
+		"removes network connector to-mq1.*1 restarted")
 }

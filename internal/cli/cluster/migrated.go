@@ -71,8 +71,9 @@ func (c *Cluster) AddConsole(port int, now time.Time) (Result, error) {
 		return Result{}, err
 	}
 	if path := SharedPath(config.NetworkConsoleUsers); !c.has(path) {
-		files = append(files, secretFile(path, fill("host/network-console-users.properties",
-			"@ADMIN@", rand.Text())))
+		password := rand.Text()
+		files = append(files, secretFile(ConsolePasswordFile, password+"\n"),
+			secretFile(path, fill("host/network-console-users.properties", "@ADMIN@", password)))
 	}
 	peers := "# The network console passes an operator's login to these addresses only.\n"
 	for _, host := range c.Hosts {

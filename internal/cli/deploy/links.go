@@ -23,18 +23,17 @@ func (h *host) links() (all []string) {
 		return nil
 	}
 	for _, b := range h.status.Bridges {
-		if b.State == bridge.Running.String() && !b.Accepted {
+		switch {
+		case b.State != bridge.Running.String():
+		case b.Accepted:
+			all = append(all, accepted+b.Peer)
+		default:
 			all = append(all, dialled+b.Peer)
 		}
 	}
 	for _, in := range h.status.Incoming {
 		if !in.Away {
 			all = append(all, accepted+in.Peer)
-		}
-	}
-	for _, b := range h.status.Bridges {
-		if b.State == bridge.Running.String() && b.Accepted {
-			all = append(all, accepted+b.Peer)
 		}
 	}
 	return all
@@ -53,27 +52,27 @@ func (h *host) noteLinks() {
 	}
 }
 
-func (h *host) isSlave() bool { return h.status != nil && h.status.Waits != "" }
+// waitsForMaster reports whether the host's broker is a slave, and is not opening the store.
+func (h *host) waitsForMaster() bool {
+	s := h.status
+	return s != nil && s.Waits != "" && (s.WaitKind == manage.WaitsForMaster || s.Group != nil)
+}
 
 // notLinkedAgain is notJoined for a migrated host whose broker answers.
 func (h *host) notLinkedAgain(all []*host) string {
 	serving := h
-	if h.isSlave() {
-		if h.status.Group == nil && h.status.WaitKind != manage.WaitsForMaster {
-			return h.status.Waits
-		}
+	if h.waitsForMaster() {
 		// If this host was the master, the host that has taken over must have its links.
-		var others []*host
-		for _, other := range all {
-			if other != h && other.status != nil && other.sharesStoreWith(h) {
-				others = append(others, other)
-			}
+		i := slices.IndexFunc(all, func(other *host) bool {
+			return other.status != nil && !other.waitsForMaster() && other.sharesStoreWith(h)
+		})
+		if i < 0 || len(h.before.links) == 0 {
+			return "" // its master is not among the hosts of this run, or it was a slave before
 		}
-		i := slices.IndexFunc(others, func(other *host) bool { return !other.isSlave() })
-		if i < 0 {
-			return "" // its master is not among the hosts of this run
-		}
-		serving = others[i]
+		serving = all[i]
+	}
+	if serving.status.Waits != "" {
+		return serving.status.Waits
 	}
 	now := serving.links()
 	for _, link := range h.before.links {

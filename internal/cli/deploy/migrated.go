@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	_ "embed" // for migrated.sh
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -101,18 +102,19 @@ func (h *host) serviceWith(f files) *service.Service {
 // startOf returns the configuration that a service runs, or says why deploy cannot serve it.
 func (l *layout) startOf(s *service.Service) (file string, o configcheck.Options, err error) {
 	if len(s.Command) < 2 || s.Command[0] != "/usr/bin/hopwire" || s.Command[1] != "start" {
-		return "", o, fmt.Errorf("the service does not run /usr/bin/hopwire start; write ExecStart as" +
+		return "", o, errors.New("the service does not run /usr/bin/hopwire start; write ExecStart as" +
 			" docs/start/migrating.md shows")
 	}
 	names, o, err := l.readStart(s.Command[2:])
 	switch {
-	case err != nil:
-		return "", o, fmt.Errorf("this version cannot read the service's flags: %w", err)
+	case err != nil: // its text may quote a secret
+		return "", o, errors.New("this version does not understand the service's ExecStart; correct" +
+			" that, or use the host's version of hopwire")
 	case len(names) != 1 || path.Base(names[0]) != cluster.BrokerFile:
 		return "", o, fmt.Errorf("the service does not run one file named %s; change its ExecStart",
 			cluster.BrokerFile)
 	case s.Variables["HOPWIRE_RUNTIME_DIR"] != "/run/hopwire":
-		return "", o, fmt.Errorf("the service changes HOPWIRE_RUNTIME_DIR, so its broker cannot be" +
+		return "", o, errors.New("the service changes HOPWIRE_RUNTIME_DIR, so its broker cannot be" +
 			" found; keep the package's value")
 	}
 	file = absolute(s.Directory, names[0])
@@ -163,6 +165,9 @@ func (h *host) noteDirectory(r reports) error {
 	isShared := regexp.MustCompile(`^(nfs|cifs|smb|ceph|gfs|ocfs|gpfs|lustre|fuse$)`).
 		MatchString(r.text("file-system"))
 	switch {
+	case r.has("activemq"):
+		return refuseHost(h.name, "ActiveMQ runs as the service's user; stop it, and keep it from"+
+			" starting again")
 	case h.has[cluster.BrokerFile] == "":
 		return refuseHost(h.name, "%s is not a regular file that the service's user can read; put the"+
 			" file itself there", l.file)

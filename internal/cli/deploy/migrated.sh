@@ -48,6 +48,9 @@ find_directory() {
   [ -w . ] || echo | report read-only
   find . -maxdepth 5 '(' -name db.data -o -name hopwire-db -o -name activemq.jar ')' -print -quit |
     report misplaced
+  # ActiveMQ may run under another name than that of its usual service.
+  if find /proc -maxdepth 1 -name '[0-9]*' -uid "$service_uid" -printf '%p/cmdline\n' 2>/dev/null |
+    xargs -r grep -lsz '/activemq\.jar' | grep -q .; then echo | report activemq; fi
   {
     find "$(pwd -P)" -mindepth 1 -maxdepth 1 ! -name $current -print0
     find $etc -maxdepth 1 -name environment -print0

@@ -123,6 +123,9 @@ func (h *host) changesStore() bool {
 	after := h.config.Broker().Persistence
 	sameKind := before.Memory == after.Memory && (before.Database == nil) == (after.Database == nil) &&
 		(before.Replication == nil) == (after.Replication == nil)
+	if h.migrated != nil && before.Database != nil {
+		return !before.Database.SameStore(after.Database)
+	}
 	return !sameKind || before.Directory != after.Directory
 }
 

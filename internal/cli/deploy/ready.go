@@ -201,6 +201,6 @@ func (h *host) restartRank(all []*host) int {
 	if h.status != nil && h.status.Group != nil {
 		role = h.status.Group.Role
 	}
-	return slices.Index([]bool{h.notJoined(all) != "", role == manage.RoleLearner, h.isSlave(),
-		role != manage.RoleMaster, true}, true)
+	return slices.Index([]bool{h.notJoined(all) != "", role == manage.RoleLearner,
+		h.waitsForMaster(), role != manage.RoleMaster, true}, true)
 }

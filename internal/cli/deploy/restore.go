@@ -139,7 +139,7 @@ func (d *deployment) restore(ctx context.Context, h *host) error {
 	if err != nil || !h.before.hadJoined {
 		return err
 	}
-	if h.isSlave() { // its successor may have the files that fail, and is restored next
+	if h.waitsForMaster() { // its successor may have the files that fail, and is restored next
 		h.before.links = nil
 	}
 	return d.awaitJoined(ctx, h)

@@ -164,7 +164,7 @@ func (d *deployment) restartEach(ctx context.Context, hosts []*host) error {
 		if err != nil {
 			return err
 		}
-		if h.migrated != nil { // the earlier hosts may have ended a link on purpose, or their turn
+		if h.migrated != nil { // an earlier restart may have removed a link, or made this host the master
 			err = d.refresh(ctx, h)
 			h.noteLinks()
 		}
@@ -178,7 +178,7 @@ func (d *deployment) restartEach(ctx context.Context, hosts []*host) error {
 			err = d.awaitReady(ctx, h)
 		}
 		switch {
-		case err != nil && (isTrial || (len(h.before.links) > 0 && h.isSlave())):
+		case err != nil && (isTrial || (len(h.before.links) > 0 && h.waitsForMaster())):
 			// Only this restart has made one of the earlier hosts open its ports or its bridges, so all
 			// are in doubt.
 			return d.giveUp(ctx, err, append([]*host{h}, hosts[:i]...))
@@ -227,7 +227,7 @@ func (d *deployment) awaitProcess(ctx context.Context, h *host, pid string) erro
 	begun := time.Now()
 	isExplained := false
 	for {
-		if len(h.before.links) > 0 && h.isSlave() { // another host has taken its links over
+		if len(h.before.links) > 0 && h.waitsForMaster() { // another host has taken its links over
 			if err := d.refreshAll(ctx); err != nil {
 				return err
 			}
