@@ -1,6 +1,7 @@
 package config
 
 import (
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -153,5 +154,32 @@ func TestABrokerWithoutAStoreOnDiskStillFindsItsUsers(t *testing.T) {
 		if want := filepath.Join(root, data); got != want {
 			t.Errorf("activemq.data = %s, want %s", got, want)
 		}
+	}
+}
+
+func TestACopyHasTheDirectoriesAndTheEnvFileOfItsOwnMachine(t *testing.T) {
+	const conf = "/etc/activemq/instances-enabled/far"
+	local := filepath.Join(t.TempDir(), "activemq.xml")
+	remote := map[string]string{
+		local: `<beans><bean class="org.springframework.beans.factory.config.` +
+			`PropertyPlaceholderConfigurer"/><broker brokerName="${site}"` +
+			` dataDirectory="${activemq.base}"><persistenceAdapter>` +
+			`<kahaDB directory="${activemq.base}/kaha"/></persistenceAdapter></broker></beans>`,
+		conf + "/options": "ACTIVEMQ_BASE=/srv/$INSTANCE\nif [ -f /srv/site ]; then . /srv/site; fi",
+		"/srv/site":       "ACTIVEMQ_OPTS=-Dsite=east",
+	}
+	c, err := Load(local, Options{RemotePath: conf + "/activemq.xml",
+		LookupEnv: func(string) (string, bool) { return "", false },
+		ReadFile: func(path string) ([]byte, error) {
+			if remote[path] == "" {
+				return nil, fs.ErrNotExist
+			}
+			return []byte(remote[path]), nil
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if b := c.Broker(); b.Name != "east" || b.Persistence.Directory != "/srv/far/kaha" {
+		t.Errorf("broker %s has its store in %s", b.Name, b.Persistence.Directory)
 	}
 }

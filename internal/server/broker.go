@@ -363,7 +363,7 @@ func (b *Broker) open() error {
 	b.relay.serve(b.listeners)
 	inProcess.Start()
 	for _, h := range b.httpPorts() {
-		h.ready.Store(true)
+		h.markReady()
 	}
 	b.jmx.markReady()
 	return nil

@@ -16,10 +16,11 @@ func (b *Broker) consoleURL() operate.ConsoleURL {
 	if len(served) == 0 {
 		return ""
 	}
-	// The first port's PublicURL stays, because the wildcards in other brokers' files may rely on it.
-	public := ""
-	for _, h := range b.httpPorts() {
-		public = cmp.Or(public, h.plan.PublicURL)
+	// If other machines can use the first port, their files of peers may rely on its announcement. A
+	// network console still finds this broker, because its own file lists each address.
+	public := b.httpPorts()[0].plan.PublicURL
+	if b.networkConsole != nil && public == "" && b.httpPorts()[0].plan.IsLoopback() {
+		public = b.networkConsole.plan.PublicURL
 	}
 	// An address that is not valid gives no link. Check has refused an invalid PublicURL.
 	address, _ := operate.ParseConsoleURL(cmp.Or(public, withHostName(served[0])))

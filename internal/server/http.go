@@ -249,6 +249,8 @@ func (h *httpPort) takeOver(subject operate.Subject) error {
 	return err
 }
 
+func (h *httpPort) markReady() { h.ready.Store(true) }
+
 func (h *httpPort) close() {
 	if h == nil {
 		return

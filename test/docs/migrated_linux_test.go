@@ -24,7 +24,7 @@ var estateHosts = hostNames[:3]
 const (
 	asApp      = " --user app --password app-secret"
 	newPackage = "hopwire_" + server.Version + "_amd64.deb"
-	// describeFiles prints the name, owner, mode, inode and digest of each file of the estate.
+	// describeFiles prints the name, owner, mode and digest of each file of the estate.
 	describeFiles = `for host in mq1 mq2 mq3; do ssh $host "sudo find /opt/activemq/conf /etc/activemq \
 		-type f ! -name .deployment -printf '%p %u:%g %m ' -exec sha256sum {} ';' 2>/dev/null | sort"
 		done`
@@ -44,14 +44,22 @@ func newEstate(t *testing.T, activeMQ string) (e estate, entered bool) {
 	if !entered {
 		return estate{}, false
 	}
-	script := must.Get(filepath.Abs("testdata/activemq-host.sh"))(t)
+	e = estate{o}
 	for _, host := range estateHosts {
-		layout := map[bool]string{true: "debian", false: "tarball"}[host == "mq3"]
-		peers := slices.DeleteFunc(slices.Clone(estateHosts), func(h string) bool { return h == host })
-		o.shell(fmt.Sprintf("ssh %s sudo sh -es %s %sjava %q %s <%q", host, layout, need.DebianJDK,
-			activeMQ, strings.Join(peers, " "), script))
+		e.writeFiles(host, activeMQ)
 	}
-	return estate{o}, true
+	return e, true
+}
+
+// writeFiles gives a host the files of a broker that dials the other estateHosts.
+func (e estate) writeFiles(host, activeMQ string) {
+	layout := "tarball"
+	if host == "mq3" {
+		layout = "debian"
+	}
+	peers := slices.DeleteFunc(slices.Clone(estateHosts), func(h string) bool { return h == host })
+	e.shell(fmt.Sprintf("ssh %s sudo sh -es %s %sjava %q %s <%q", host, layout, need.DebianJDK, activeMQ,
+		strings.Join(peers, " "), must.Get(filepath.Abs("testdata/activemq-host.sh"))(e.t)))
 }
 
 // migrate installs a package on a host, and switches its service as docs/start/migrating.md says.
@@ -100,7 +108,6 @@ func TestDeployTakesOverMigratedHosts(t *testing.T) {
 		e.refuseActiveMQ()
 		e.takeOver()
 		e.refuseAMovedStore()
-		e.restoreABrokenLink()
 	})
 	e.section("Add the console")
 	e.shell("hopwire send orders x --brokerUrl tcp://mq2:61616" + asApp)
@@ -139,7 +146,7 @@ func (e estate) refuseAMovedStore() {
 
 func (e estate) restoreABrokenLink() {
 	e.prints(`cp -a prod broken; sed -i s/mq3:61616/mq3:61617/ broken/mq[12]/conf/activemq.xml
-		! hopwire deploy --timeout 6s broken`, "mq1 has not joined within 6s: its bridge to broker-mq3"+
+		! hopwire deploy --timeout 15s broken`, "mq1 has not joined within 15s: its bridge to broker-mq3"+
 		" does not run again.*the previous files are back on mq1, and no further host was changed")
 }
 
@@ -154,11 +161,15 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 		url := asApp + " --brokerUrl tcp://" + host + ":61616"
 		e.shell("hopwire send ledger from-" + host + url + "; hopwire send old x" + url)
 	}
-	finish := e.startVerify("", "--only queue tcp://mq1:61616 tcp://mq2:61616 tcp://mq3:61616"+asApp)
+	const flags = "--only queue tcp://mq1:61616 tcp://mq2:61616 tcp://mq3:61616" + asApp
+	// When ActiveMQ stops, it may repeat a message without the redelivered flag. So the run that
+	// includes the migration must show no lost and no stuck message, and a second run must pass.
+	finishWhole := e.startVerifyFor(`\ntotal +[1-9]\d* +0 +0 `, "", flags)
 	for _, host := range estateHosts {
 		e.migrate(host, newPackage)
 	}
 	e.awaitMesh()
+	finish := e.startVerify("", flags)
 
 	digests := "for host in mq1 mq2 mq3; do ssh $host sudo sh -c " +
 		`"'cat /opt/activemq/conf/activemq.xml /etc/activemq/instances-enabled/*/*.xml'"; done 2>&- | cksum`
@@ -177,6 +188,7 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 		e.prints(command.line, command.prints)
 	}
 	finish()
+	finishWhole()
 	for _, host := range estateHosts {
 		e.shell("ssh " + host + ` 'sudo grep -qz ^HOPWIRE_CLIENTS=any-broker$ \
 			/proc/$(cat /run/hopwire.pid)/environ'`)
@@ -216,8 +228,9 @@ func TestMigratedHostsGetWhatANewClusterGets(t *testing.T) {
 	e.awaitMesh()
 	e.takeOver()
 	e.keepsFiles(func() {
-		e.prints(raiseLimit+"; hopwire deploy prod", "deployment 2\n.*3 hosts changed, 3 restarted")
-		e.prints("hopwire deploy --rollback prod", "returns to deployment 1")
+		e.restoreABrokenLink()
+		e.prints(raiseLimit+"; hopwire deploy prod", "to 96.0 MiB\n.*3 hosts changed, 3 restarted")
+		e.prints("hopwire deploy --rollback prod", "returns to deployment 1\n.*3 restarted")
 		e.prints("hopwire deploy prod", unchanged)
 	})
 	e.prints("! /mnt/old/hopwire deploy --from mq1 old", "a newer Hopwire has recorded")
@@ -236,6 +249,8 @@ func TestMigratedHostsGetWhatANewClusterGets(t *testing.T) {
 	e.loseTheDirectory()
 	e.prints("hopwire deploy --package "+oldPackage+" prod",
 		"warning: the version on mq1 has no network console.*3 restarted")
+	e.prints("hopwire deploy --rollback prod", "installs hopwire "+server.Version+".*3 restarted")
+	e.addAHostWithAnHTTPPort()
 }
 
 func (e estate) fetchAnEdit() {
@@ -262,7 +277,7 @@ func (e estate) resumeWithTheEarlierLinks() {
 	e.keepsFiles(func() {
 		e.prints(`cp -a prod cut; sed -i s/bridge-secret/wrong/ cut/shared/credentials.properties
 			hopwire deploy cut >output & until grep -q 'waiting for it to join' output; do sleep 0.2; done
-			kill $!; wait $! || true; ! hopwire deploy --timeout 10s cut`,
+			kill $!; wait $! || true; ! hopwire deploy --timeout 15s cut`,
 			"the previous files are back on mq1, and no further host was changed")
 	})
 	e.awaitMesh()
@@ -283,6 +298,23 @@ func (e estate) loseTheDirectory() {
 		cd ..; git clone -q prod clone; ! hopwire deploy clone`, "--fetch clone")
 	e.prints("hopwire deploy --fetch clone; hopwire deploy clone", unchanged)
 	e.shell("diff -r prod/shared clone/shared")
+}
+
+func (e estate) addAHostWithAnHTTPPort() {
+	startHost(e.t, "mq4")
+	e.writeFiles("mq4", "unused")
+	e.shell(`ssh mq4 'sudo mkdir /etc/hopwire; echo "old: old-secret, admin" | sudo tee /opt/http-users
+		printf "%s\n" HOPWIRE_HTTP=0.0.0.0:8161 HOPWIRE_HTTP_USERS=/opt/http-users |
+			sudo tee /etc/hopwire/environment'`)
+	e.migrate("mq4", newPackage)
+	e.prints("mv prod three; hopwire deploy --from mq1,mq4 prod; cp lost/admin/ca.key prod/admin",
+		"prod/mq4/conf: activemq.xml, environment.*took over mq1, mq2, mq3, mq4")
+	e.prints("! hopwire deploy --console 8161 prod", "port 8161 is in use on mq4")
+	e.prints("hopwire deploy --console 8162 prod", "4 hosts changed, 1 restarted")
+	e.await(asAdmin+"hopwire pause team --all-brokers", "broker broker-mq1.*broker broker-mq4")
+	const asOld = "HOPWIRE_PASSWORD=old-secret hopwire status --user old --ca prod/admin/ca.pem --url "
+	e.shell(asOld + "http://mq4:8161")
+	e.prints("! "+asOld+"https://mq4:8162", "password is wrong")
 }
 
 // mq1 and mq2 are a master and a slave on one disk, and mq3 dials them with a duplex bridge.

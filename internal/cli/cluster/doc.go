@@ -6,6 +6,9 @@
 //	DIR/applications  the trust store, the password, and a first program in each language
 //	DIR/admin         the certificate authority's key, the list of hosts, the console's password
 //
+// The directory of a Migrated cluster has the hosts' hand-written files instead, and nothing for
+// applications (migrated.go).
+//
 // No file is lost: one that gets a new content is first saved below DIR/admin/replaced.
 // docs/start/production.md and docs/operating/cluster.md are the guides.
 package cluster

@@ -63,6 +63,12 @@ func (c *Cluster) TrustFile() string {
 	return TrustFile
 }
 
+// IsConsoleFile reports whether AddConsole writes a file of that name.
+func IsConsoleFile(name string) bool {
+	return slices.Contains([]string{config.NetworkConsoleKey, config.NetworkConsoleTrust,
+		config.NetworkConsoleUsers, config.NetworkConsolePeers}, name)
+}
+
 // AddConsole writes the files of the network console on a port, and the variable that turns it on.
 // The authority, the keys and the users that exist stay as they are.
 func (c *Cluster) AddConsole(port int, now time.Time) (Result, error) {

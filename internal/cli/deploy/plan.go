@@ -20,8 +20,7 @@ func (h *host) plan(file string, o Options) (err error) {
 	followed := map[string]bool{cluster.HostKeyFile: true, cluster.TrustFile: true,
 		cluster.ConsoleUsersFile: true}
 	if h.migrated != nil {
-		followed = map[string]bool{config.NetworkConsoleKey: true, config.NetworkConsoleTrust: true,
-			config.NetworkConsoleUsers: true, config.NetworkConsolePeers: true}
+		clear(followed) // its own files may have those names for another purpose
 	}
 	h.config, err = config.Load(file, h.options(h.wanted, file, followed).Options)
 	if err != nil {
@@ -60,7 +59,8 @@ func (h *host) plan(file string, o Options) (err error) {
 		switch {
 		case name == environmentFile:
 			isStale = !maps.Equal(h.installed.variables(), h.wanted.variables())
-		case name == cluster.HTTPPeersFile, strings.HasPrefix(name, cluster.LinkTrustPrefix):
+		case name == cluster.HTTPPeersFile, cluster.IsConsoleFile(name),
+			strings.HasPrefix(name, cluster.LinkTrustPrefix):
 			isStale = false // a broker follows these too
 		}
 		if isStale {

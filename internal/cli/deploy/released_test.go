@@ -12,7 +12,12 @@ import (
 )
 
 func TestTheRecordOfAReleaseIsReadWhole(t *testing.T) {
-	sample := must.Get(os.ReadFile("testdata/record-1-0.7.0.json"))(t)
+	for _, name := range []string{"record-1-0.7.0.json", "record-2-0.11.0.json"} {
+		t.Run(name, func(t *testing.T) { readWhole(t, must.Get(os.ReadFile("testdata/"+name))(t)) })
+	}
+}
+
+func readWhole(t *testing.T, sample []byte) {
 	r := parseRecord(sample)
 	if r == nil {
 		t.Fatal("the record is refused")

@@ -299,6 +299,8 @@ func (d *deployment) pathOf(in *incoming, h *host, name string) string {
 		return shared
 	case exists(own):
 		return own
+	case d.isMigrated && cluster.IsConsoleFile(name): // a host that is added lacks them
+		return shared
 	case d.isMigrated && slices.ContainsFunc(d.hosts, differs):
 		return own // hand-written files that differ are never merged into one
 	case d.isMigrated && len(d.hosts) == len(d.cluster.Hosts):

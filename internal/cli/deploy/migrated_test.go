@@ -1,0 +1,48 @@
+package deploy
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"hopwire/internal/cli/service"
+	"hopwire/internal/setup/configcheck"
+)
+
+func TestAServiceThatDeployCannotServeIsRefused(t *testing.T) {
+	const unit = "[Service]\nWorkingDirectory=/opt/amq\nEnvironment=HOPWIRE_RUNTIME_DIR=/run/hopwire\n" +
+		"ExecStart=/usr/bin/hopwire start /etc/hopwire/activemq.xml\n\n# drop-in\n[Service]\nExecStart=\n"
+	l := &layout{readStart: func(args []string) ([]string, configcheck.Options, error) {
+		return args, configcheck.Options{}, nil
+	}}
+	for dropIn, want := range map[string]string{
+		"ExecStart=/usr/bin/hopwire start conf/activemq.xml":                   "/opt/amq/conf/activemq.xml",
+		"Environment=F=/a/activemq.xml\nExecStart=/usr/bin/hopwire start ${F}": "/a/activemq.xml",
+		"ExecStart=/opt/wrapper.sh start /a/activemq.xml":                      "does not run /usr/bin",
+		"ExecStart=/usr/bin/hopwire start /a/activemq.xml /b/activemq.xml":     "does not run one file",
+		"ExecStart=/usr/bin/hopwire start /a/broker.xml":                       "does not run one file",
+		"ExecStart=/usr/bin/hopwire start":                                     "does not run one file",
+		"Environment=\nExecStart=/usr/bin/hopwire start /a/activemq.xml":       "HOPWIRE_RUNTIME_DIR",
+	} {
+		file, _, err := l.startOf(service.Parse([]byte(unit+dropIn+"\n"), nil))
+		if got := fmt.Sprint(file, " ", err); !strings.Contains(got, want) {
+			t.Errorf("with %q the result is %s, want %s", dropIn, got, want)
+		}
+	}
+}
+
+func TestADirectoryThatDeployCannotServeIsRefused(t *testing.T) {
+	for _, c := range []struct{ key, value, want string }{
+		{"file-system", "ext2/ext3", ""},
+		{"file-system", "nfs", "network file system"},
+		{"read-only", "\n", "read-only"},
+		{"misplaced", "./data/db.data", "also contains /opt/amq/data/db.data"},
+		{"activemq", "\n", "ActiveMQ runs"},
+	} {
+		h := &host{migrated: &layout{}, has: digests{"activemq.xml": "x"}}
+		err := h.noteDirectory(reports{"directory": []byte("/opt/amq"), c.key: []byte(c.value)})
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("with %s %s: %v, want %q", c.key, c.value, err, c.want)
+		}
+	}
+}
