@@ -230,7 +230,8 @@ func TestMigratedHostsGetWhatANewClusterGets(t *testing.T) {
 	e.keepsFiles(func() {
 		e.restoreABrokenLink()
 		e.prints(raiseLimit+"; hopwire deploy prod", "to 96.0 MiB\n.*3 hosts changed, 3 restarted")
-		e.prints("hopwire deploy --rollback prod", "returns to deployment 1\n.*3 restarted")
+		// Only mq3, whose files had no change, has finished the deployment with the broken link.
+		e.prints("hopwire deploy --rollback prod", "returns to deployment 2\n.*3 restarted")
 		e.prints("hopwire deploy prod", unchanged)
 	})
 	e.prints("! /mnt/old/hopwire deploy --from mq1 old", "a newer Hopwire has recorded")

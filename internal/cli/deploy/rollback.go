@@ -150,38 +150,67 @@ func (d *deployment) wantEarlier(ctx context.Context, h *host, target *record) (
 		return kept != nil && kept.state == stateDone
 	}
 	if !isKept(h) {
-		// The host has missed that deployment, or has a new disk. It keeps its own files, and gets the
-		// shared ones from another host.
-		if h.current == nil {
-			return fmt.Errorf("no host was changed, because %s has no record of a deployment; leave it out"+
-				" with --skip %s, and deploy afterwards", h.name, h.name)
-		}
+		// The host has missed that deployment, or has a new disk. It gets the shared files from another
+		// host.
 		source = d.hosts[slices.IndexFunc(d.hosts, isKept)]
-		own := cluster.Without(slices.Collect(maps.Keys(h.current.Files)), h.current.Shared)
-		for _, name := range own {
-			h.wanted[name], err = d.installedFile(ctx, h, name)
-			if err != nil {
-				return err
-			}
+		err = d.wantOwnFiles(ctx, h, target)
+		if err != nil {
+			return err
 		}
-		maps.DeleteFunc(h.wanted, func(_ string, data []byte) bool { return data == nil })
 	}
 	earlier := source.record(target.ID)
-	for name, digest := range earlier.Files {
+	for name := range earlier.Files {
 		if source != h && !slices.Contains(earlier.Shared, name) {
 			continue
 		}
-		h.wanted[name], err = d.content(ctx, source, earlier.dir(), name, digest)
-		if err == nil && h.wanted[name] == nil {
-			err = fmt.Errorf("no host was changed, because %s/%s on %s is missing or damaged; choose"+
-				" another deployment with --to", earlier.dir(), name, source.name)
-		}
+		h.wanted[name], err = d.keptFile(ctx, source, earlier, name)
 		if err != nil {
 			return err
 		}
 	}
 	h.removed = h.addedSince(earlier)
 	return h.wantEarlierPackage(target, d.pack != nil)
+}
+
+// wantOwnFiles chooses the files of a host's own for a deployment that the host has not finished.
+// In a new cluster those are its key and its name, which stay. A migrated host's own files have its
+// settings, so it returns to those that it ran at the time.
+func (d *deployment) wantOwnFiles(ctx context.Context, h *host, target *record) (err error) {
+	then := h.current
+	if h.migrated != nil {
+		then = nil
+		for _, r := range h.records {
+			if r.state == stateDone && r.Number <= target.Number {
+				then = newestOf(then, r)
+			}
+		}
+	}
+	if then == nil {
+		return fmt.Errorf("no host was changed, because %s has no record of a deployment from that"+
+			" time; leave it out with --skip %s, and deploy afterwards", h.name, h.name)
+	}
+	for _, name := range cluster.Without(slices.Collect(maps.Keys(then.Files)), then.Shared) {
+		if h.migrated != nil {
+			h.wanted[name], err = d.keptFile(ctx, h, then, name)
+		} else {
+			h.wanted[name], err = d.installedFile(ctx, h, name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	maps.DeleteFunc(h.wanted, func(_ string, data []byte) bool { return data == nil })
+	return nil
+}
+
+// keptFile returns a file of a deployment that a host has finished.
+func (d *deployment) keptFile(ctx context.Context, h *host, r *record, name string) ([]byte, error) {
+	data, err := d.content(ctx, h, r.dir(), name, r.Files[name])
+	if err == nil && data == nil {
+		err = fmt.Errorf("no host was changed, because %s/%s on %s is missing or damaged; choose"+
+			" another deployment with --to", r.dir(), name, h.name)
+	}
+	return data, err
 }
 
 // addedSince returns the files that later deployments have added to a host.
