@@ -212,7 +212,7 @@ func (e estate) startActiveMQ() {
 	}
 }
 
-func TestMigratedHostsGetWhatANewClusterGets(t *testing.T) {
+func TestMigratedHostsAreUpgradedAndRolledBack(t *testing.T) {
 	need.Soak(t)
 	old := released.Binary(t)
 	e, entered := newEstate(t, "unused")
@@ -243,14 +243,28 @@ func TestMigratedHostsGetWhatANewClusterGets(t *testing.T) {
 	})
 	e.section("Add the console")
 	e.prints("hopwire init --renew prod; hopwire deploy prod", "3 hosts changed, 0 restarted")
-	e.fetchAnEdit()
-	e.neverWriteWhatWasNotTaken()
-	e.resumeWithTheEarlierLinks()
-	e.removeABridge()
-	e.loseTheDirectory()
 	e.prints("hopwire deploy --package "+oldPackage+" prod",
 		"warning: the version on mq1 has no network console.*3 restarted")
 	e.prints("hopwire deploy --rollback prod", "installs hopwire "+server.Version+".*3 restarted")
+}
+
+func TestATeamWorksWithMigratedHosts(t *testing.T) {
+	need.Soak(t)
+	e, entered := newEstate(t, "unused")
+	if !entered {
+		return
+	}
+	for _, host := range estateHosts {
+		e.migrate(host, newPackage)
+	}
+	e.awaitMesh()
+	e.shell("hopwire deploy --from mq1,mq2,mq3 prod; hopwire deploy --console 8162 prod")
+	e.fetchAnEdit()
+	e.neverWriteWhatWasNotTaken()
+	e.keepsFiles(e.deployBadFiles)
+	e.resumeWithTheEarlierLinks()
+	e.removeABridge()
+	e.loseTheDirectory()
 	e.addAHostWithAnHTTPPort()
 }
 
@@ -269,15 +283,25 @@ func (e estate) neverWriteWhatWasNotTaken() {
 		e.prints("echo x >prod/shared/"+name+"; ! hopwire deploy prod", name+" is not a regular file")
 		e.shell("rm prod/shared/" + name + " prod/mq?/conf/" + name)
 	}
-	e.prints(`cp -a prod login; sed -i s/^activemq/other/ login/shared/login.config
-		! hopwire deploy login`, "no host was changed: mq1: hopwire [^ ]+ refuses the files.*activemq")
+}
+
+func (e estate) deployBadFiles() {
+	// Only the host can follow this path, and its check finds the new file there.
+	e.prints(`cp -a prod tls; echo junk >tls/mq1/conf/new.pem
+		sed -i 's,"tcp://0,"ssl://0,
+			s,<systemUsage><s,<sslContext><sslContext keyStore="/opt/activemq/conf/new.pem"/></sslContext>&,
+			' tls/mq1/conf/activemq.xml; ! hopwire deploy tls`,
+		"no host was changed: mq1: hopwire [^ ]+ refuses the files.*new.pem.*PEM")
+	e.prints(`cp -a prod login; sed -i s/^activemq/wrong/ login/shared/login.config
+		! hopwire deploy login`, "mq1 lets nobody log in.*the previous files are back on mq1,")
 }
 
 // resumeWithTheEarlierLinks interrupts a deployment after its files have cut a link.
 func (e estate) resumeWithTheEarlierLinks() {
 	e.keepsFiles(func() {
 		e.prints(`cp -a prod cut; sed -i s/bridge-secret/wrong/ cut/shared/credentials.properties
-			hopwire deploy cut >output & until grep -q 'waiting for it to join' output; do sleep 0.2; done
+			hopwire deploy cut >output &
+			until grep -q 'waiting for it to join' output; do kill -0 $!; sleep 0.2; done
 			kill $!; wait $! || true; ! hopwire deploy --timeout 15s cut`,
 			"the previous files are back on mq1, and no further host was changed")
 	})

@@ -203,8 +203,7 @@ func (d *deployment) awaitReady(ctx context.Context, h *host) error {
 			return nil
 		}
 		if time.Since(joined) > min(flawWait, d.Timeout) {
-			return fmt.Errorf("the broker on %s %s; see ssh %s sudo journalctl -u hopwire", h.name,
-				flaws[0], h.name)
+			return h.errFlaw(flaws[0])
 		}
 		pid := h.pid
 		err = rungroup.Sleep(ctx, pollInterval)
@@ -216,6 +215,11 @@ func (d *deployment) awaitReady(ctx context.Context, h *host) error {
 		}
 	}
 	return err
+}
+
+func (h *host) errFlaw(flaw string) error {
+	return fmt.Errorf("the broker on %s %s; see ssh %s sudo journalctl -u hopwire", h.name, flaw,
+		h.name)
 }
 
 func (d *deployment) awaitJoined(ctx context.Context, h *host) error {
@@ -239,6 +243,10 @@ func (d *deployment) awaitProcess(ctx context.Context, h *host, pid string) erro
 				h.name, h.name)
 		case why == "":
 			return nil
+		case h.migrated != nil && h.status != nil && len(h.status.LoginErrors) > 0 &&
+			len(h.newFlaws()) > 0:
+			// No bridge can log in, and the clients would be locked out for as long as this waits.
+			return h.errFlaw(h.newFlaws()[0])
 		case time.Since(begun) > d.Timeout:
 			return message.Errorf(message.Unavailable, "%s has not joined within %s: %s; see ssh %s sudo"+
 				" hopwire health, or leave the host out with --skip", h.name, d.Timeout, why, h.name)
