@@ -337,9 +337,9 @@ func (e estate) addAHostWithAnHTTPPort() {
 	e.prints("! hopwire deploy --console 8161 prod", "port 8161 is in use on mq4")
 	e.prints("hopwire deploy --console 8162 prod", "4 hosts changed, 1 restarted")
 	e.await(asAdmin+"hopwire pause team --all-brokers", "broker broker-mq1.*broker broker-mq4")
-	const asOld = "HOPWIRE_PASSWORD=old-secret hopwire status --user old --ca prod/admin/ca.pem --url "
+	const asOld = "HOPWIRE_PASSWORD=old-secret hopwire status --user old --url "
 	e.shell(asOld + "http://mq4:8161")
-	e.prints("! "+asOld+"https://mq4:8162", "password is wrong")
+	e.prints("! "+asOld+"https://mq4:8162 --ca prod/admin/ca.pem", "password is wrong")
 }
 
 // mq1 and mq2 are a master and a slave on one disk, and mq3 dials them with a duplex bridge.
