@@ -25,7 +25,7 @@ import (
 
 // deployCommand is hopwire deploy.
 type deployCommand struct {
-	Dir string `arg:"" name:"dir" help:"The directory that hopwire init --hosts or --from has written."`
+	Dir string `arg:"" name:"dir" help:"The directory that init --hosts or --from has written."`
 
 	DryRun  bool          `help:"Show what differs, and change no host."`
 	Only    nameList      `xor:"hosts" placeholder:"HOST,..." help:"Deploy to these hosts only."`
@@ -34,13 +34,14 @@ type deployCommand struct {
 	Restart bool          `help:"Restart each broker, even if no change needs that."`
 	NoStart bool          `help:"Leave stopped brokers stopped, as before a restore."`
 	Timeout time.Duration `default:"5m" help:"How long one host may take for a step, or to join."`
-	Console *uint16       `xor:"task" placeholder:"PORT" help:"Add the network console to migrated hosts."`
+
+	Console *uint16 `xor:"task" placeholder:"PORT" help:"Add the network console to migrated hosts."`
 
 	History   bool     `xor:"task" help:"List the deployments that the hosts keep."`
 	Rollback  bool     `xor:"task" help:"Return to the previous deployment, on the hosts and in DIR."`
 	To        *uint32  `placeholder:"NUMBER" help:"With --rollback, return to this deployment."`
 	Fetch     bool     `xor:"task" help:"Merge the changes on the hosts into DIR. No host changes."`
-	From      nameList `xor:"task" placeholder:"HOST,..." help:"Write DIR from the files of these hosts."`
+	From      nameList `xor:"task" placeholder:"HOST,..." help:"Write DIR from these hosts' files."`
 	Overwrite bool     `help:"Discard the changes on the hosts that DIR has not seen."`
 	Author    string   `placeholder:"NAME" help:"The author in the record. Default: USER@MACHINE."`
 }

@@ -23,7 +23,9 @@ import (
 // This file serves HTTPOptions.NetworkConsole. That port shares no key, user, peer or certificate
 // authority with the first port, the transport connectors or the bridges.
 
-func (s *Setup) besideConfig(name string) string { return filepath.Join(filepath.Dir(s.file), name) }
+func (s *Setup) besideConfig(name string) string {
+	return filepath.Join(filepath.Dir(s.file), name)
+}
 
 // networkConsolePlan returns nil if the options ask for no network console.
 func (s *Setup) networkConsolePlan() (*config.Web, error) {

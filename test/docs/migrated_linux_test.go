@@ -25,8 +25,9 @@ const (
 	asApp      = " --user app --password app-secret"
 	newPackage = "hopwire_" + server.Version + "_amd64.deb"
 	// describeFiles prints the name, owner, mode and digest of each file of the estate.
-	describeFiles = `for host in mq1 mq2 mq3; do ssh $host "sudo find /opt/activemq/conf /etc/activemq \
-		-type f ! -name .deployment -printf '%p %u:%g %m ' -exec sha256sum {} ';' 2>/dev/null | sort"
+	describeFiles = `for host in mq1 mq2 mq3; do
+		ssh $host "sudo find /opt/activemq/conf /etc/activemq -type f ! -name .deployment \
+			-printf '%u:%g %m ' -exec sha256sum {} ';' 2>/dev/null | sort"
 		done`
 	raiseLimit = `sed -i 's/limit="64 mb"/limit="96 mb"/' prod/mq?/conf/activemq.xml`
 )
@@ -58,8 +59,9 @@ func (e estate) writeFiles(host, activeMQ string) {
 		layout = "debian"
 	}
 	peers := slices.DeleteFunc(slices.Clone(estateHosts), func(h string) bool { return h == host })
-	e.shell(fmt.Sprintf("ssh %s sudo sh -es %s %sjava %q %s <%q", host, layout, need.DebianJDK, activeMQ,
-		strings.Join(peers, " "), must.Get(filepath.Abs("testdata/activemq-host.sh"))(e.t)))
+	e.shell(fmt.Sprintf("ssh %s sudo sh -es %s %sjava %q %s <%q", host, layout, need.DebianJDK,
+		activeMQ, strings.Join(peers, " "),
+		must.Get(filepath.Abs("testdata/activemq-host.sh"))(e.t)))
 }
 
 // migrate installs a package on a host, and switches its service as docs/start/migrating.md says.
@@ -126,7 +128,8 @@ func (e estate) takeOver() {
 	e.section("Take the hosts over")
 	e.expect("mq1: not taken, and never written: /opt/activemq/conf/linked.properties," +
 		" /opt/activemq/conf/root-only.txt\n")
-	e.expect("prod/shared: credentials.properties, groups.properties, login.config, users.properties\n")
+	e.expect("prod/shared: credentials.properties, groups.properties, login.config," +
+		" users.properties\n")
 	e.expect("prod/mq3/conf: activemq.xml, options\n")
 	e.prints(`cp -a prod tracked; cd tracked; git init -q; git add -A; git ls-files
 		find shared mq? -type f ! -perm 600; grep -rl root-secret . || true`,
@@ -137,7 +140,8 @@ func (e estate) refuseAMovedStore() {
 	e.prints("cp -a prod moved; sed -i s,/kahadb,/other, moved/mq2/conf/activemq.xml\n"+
 		"! hopwire deploy moved", "no host was changed: the broker on mq2 would get another store")
 	// No file in the directory shows this move, which the next start would make.
-	e.prints(`printf '%s\n' [Service] Environment=ACTIVEMQ_{BASE=/opt/activemq/data,HOME=/opt/activemq} |
+	e.prints(`printf '%s\n' [Service] \
+		Environment=ACTIVEMQ_{BASE=/opt/activemq/data,HOME=/opt/activemq} |
 		ssh mq1 sudo tee /etc/systemd/system/hopwire.service.d/z.conf
 		! hopwire deploy --restart prod`,
 		"the broker on mq1 would get another store, without the messages in /opt/activemq/data/kahadb")
@@ -172,7 +176,8 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 	finish := e.startVerify("", flags)
 
 	digests := "for host in mq1 mq2 mq3; do ssh $host sudo sh -c " +
-		`"'cat /opt/activemq/conf/activemq.xml /etc/activemq/instances-enabled/*/*.xml'"; done 2>&- | cksum`
+		`"'cat /opt/activemq/conf/activemq.xml /etc/activemq/instances-enabled/*/*.xml'"
+		done 2>&- | cksum`
 	before := e.shell(digests)
 	for _, command := range [7]struct{ line, prints string }{
 		{"hopwire deploy --from mq1,mq2,mq3 prod", "took over mq1, mq2, mq3"},
@@ -352,7 +357,8 @@ func TestAMigratedMasterAndSlaveKeepTheirBridge(t *testing.T) {
 	e.shell(`install -d -m 777 /mnt/disk
 		for host in mq1 mq2; do ssh $host "sudo sed -i '/<networkConnector /,+1d; s/broker-mq./pair/
 			s,[^\"]*/kahadb,/mnt/disk/kahadb,' /opt/activemq/conf/activemq.xml"; done
-		ssh mq3 "sudo sed -i '/to-mq2/,+1d; s,static:[^\"]*,masterslave:(tcp://mq1:61616\,tcp://mq2:61616),
+		ssh mq3 "sudo sed -i '/to-mq2/,+1d
+			s,static:[^\"]*,masterslave:(tcp://mq1:61616\,tcp://mq2:61616),
 			s/name=.to-mq1./& duplex=\"true\"/' ` + confOf("mq3") + `/activemq.xml"`)
 	for _, host := range estateHosts {
 		e.migrate(host, newPackage)
@@ -360,11 +366,12 @@ func TestAMigratedMasterAndSlaveKeepTheirBridge(t *testing.T) {
 	const bridgeRuns = `ssh mq3 sudo hopwire status --json | grep -c '"state": "RUNNING"'`
 	e.await(bridgeRuns, "^1\n")
 	e.shell("hopwire deploy --from mq1,mq2,mq3 prod")
-	e.prints(raiseLimit+"; hopwire deploy prod", "mq2: restarting\nmq2: joined.*mq1: joined.*3 restarted")
+	e.prints(raiseLimit+"; hopwire deploy prod",
+		"mq2: restarting\nmq2: joined.*mq1: joined.*3 restarted")
 
 	// Only the master's restart shows that the bridge no longer reaches the pair.
 	e.keepsFiles(func() {
-		e.prints(`cp -a prod cut; sed -i 's/"tcp:..0.0.0.0:[^"]*"/"tcp:\/\/0.0.0.0:61617"/' cut/mq[12]/conf/*.xml
+		e.prints(`cp -a prod cut; sed -i 's/${site.port}/61617/' cut/mq[12]/conf/activemq.xml
 			! hopwire deploy --timeout 20s cut`,
 			"its bridge from broker-mq3 does not run again.*the previous files are back on mq., mq.,")
 	})

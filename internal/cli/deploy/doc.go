@@ -15,10 +15,10 @@
 //
 // # Migrated hosts
 //
-// Fetch can also take over hosts that run their owner's files (takeover.go). A run then has the same
-// steps, with three differences. The unit says where the files are and how the broker reads them
-// (migrated.go). migrated.sh replaces the functions of host.sh that touch those files. And a host
-// has joined when its earlier bridges run again (links.go).
+// Fetch can also take over hosts that run their owner's files (takeover.go). A run then has the
+// same steps, with three differences. The unit says where the files are and how the broker reads
+// them (migrated.go). migrated.sh replaces the functions of host.sh that touch those files. And a
+// host has joined when its earlier bridges run again (links.go).
 //
 // # Who remembers what
 //

@@ -10,13 +10,14 @@ import (
 )
 
 func TestAServiceThatDeployCannotServeIsRefused(t *testing.T) {
-	const unit = "[Service]\nWorkingDirectory=/opt/amq\nEnvironment=HOPWIRE_RUNTIME_DIR=/run/hopwire\n" +
-		"ExecStart=/usr/bin/hopwire start /etc/hopwire/activemq.xml\n\n# drop-in\n[Service]\nExecStart=\n"
+	const unit = "[Service]\nWorkingDirectory=/amq\nEnvironment=HOPWIRE_RUNTIME_DIR=/run/hopwire\n" +
+		"ExecStart=/usr/bin/hopwire start /etc/hopwire/activemq.xml\n" +
+		"\n# drop-in\n[Service]\nExecStart=\n"
 	l := &layout{readStart: func(args []string) ([]string, configcheck.Options, error) {
 		return args, configcheck.Options{}, nil
 	}}
 	for dropIn, want := range map[string]string{
-		"ExecStart=/usr/bin/hopwire start conf/activemq.xml":                   "/opt/amq/conf/activemq.xml",
+		"ExecStart=/usr/bin/hopwire start conf/activemq.xml":                   "/amq/conf/activemq.xml",
 		"Environment=F=/a/activemq.xml\nExecStart=/usr/bin/hopwire start ${F}": "/a/activemq.xml",
 		"ExecStart=/opt/wrapper.sh start /a/activemq.xml":                      "does not run /usr/bin",
 		"ExecStart=/usr/bin/hopwire start /a/activemq.xml /b/activemq.xml":     "does not run one file",

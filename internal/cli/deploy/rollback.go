@@ -204,7 +204,8 @@ func (d *deployment) wantOwnFiles(ctx context.Context, h *host, target *record) 
 }
 
 // keptFile returns a file of a deployment that a host has finished.
-func (d *deployment) keptFile(ctx context.Context, h *host, r *record, name string) ([]byte, error) {
+func (d *deployment) keptFile(ctx context.Context, h *host, r *record, name string,
+) ([]byte, error) {
 	data, err := d.content(ctx, h, r.dir(), name, r.Files[name])
 	if err == nil && data == nil {
 		err = fmt.Errorf("no host was changed, because %s/%s on %s is missing or damaged; choose"+

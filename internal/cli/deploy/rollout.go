@@ -51,7 +51,8 @@ func (d *deployment) recordFound(ctx context.Context) error {
 				has[name] = h.has[name]
 			}
 		}
-		asFound := host{name: h.name, migrated: h.migrated} // the steps of h belong to the next deployment
+		// The steps of h belong to the next deployment.
+		asFound := host{name: h.name, migrated: h.migrated}
 		err := d.finish(ctx, &asFound, d.found, has)
 		if err != nil {
 			return err

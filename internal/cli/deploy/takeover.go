@@ -32,13 +32,13 @@ func (d *deployment) refuseOtherKind(h *host) error {
 	if h.current == nil || h.hasMigratedRecord() == d.isMigrated {
 		return nil
 	}
-	return fmt.Errorf("no host was changed, because %s belongs to another cluster than %s; to get that"+
-		" cluster's files, run hopwire deploy --from %s with a new directory", h.name, d.cluster.Dir,
-		h.name)
+	return fmt.Errorf("no host was changed, because %s belongs to another cluster than %s; to get"+
+		" that cluster's files, run hopwire deploy --from %s with a new directory", h.name,
+		d.cluster.Dir, h.name)
 }
 
-// describeMigrated describes the cluster of a new folder: the hosts of the last deployment, if there
-// was one, and those that the operator has named.
+// describeMigrated describes the cluster of a new folder: the hosts of the last deployment, if
+// there was one, and those that the operator has named.
 func (d *deployment) describeMigrated(in *incoming) error {
 	recorded, err := cluster.Parse("", in.files[cluster.RecordFile])
 	if err != nil { // the hosts have not been taken over before
