@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -81,11 +80,12 @@ func (c *Cluster) AddConsole(port int, now time.Time) (Result, error) {
 		files = append(files, secretFile(ConsolePasswordFile, password+"\n"),
 			secretFile(path, fill("host/network-console-users.properties", "@ADMIN@", password)))
 	}
-	peers := "# The network console passes an operator's login to these addresses only.\n"
+	peers := []string{"# The network console passes an operator's login to these addresses only."}
 	for _, host := range c.Hosts {
-		peers += "https://" + hostPort(host, port) + "\n"
+		peers = append(peers, "https://"+hostPort(host, port))
 	}
-	files = append(files, secretFile(SharedPath(config.NetworkConsolePeers), peers))
+	files = append(files, secretFile(SharedPath(config.NetworkConsolePeers),
+		strings.Join(peers, "\n")+"\n"))
 	variables, err := c.withVariable(config.NetworkConsoleVariable, hostPort("0.0.0.0", port))
 	if err != nil {
 		return Result{}, err
@@ -159,7 +159,7 @@ func (c *Cluster) withVariable(name, value string) (files []file, err error) {
 				text.WriteByte('\n')
 			}
 		}
-		fmt.Fprintf(&text, "%s=%s\n", name, value)
+		text.WriteString(name + "=" + value + "\n")
 		files = append(files, secretFile(path, text.String()))
 	}
 	return files, nil
