@@ -104,15 +104,18 @@
 // Timers start queries and retries, and may cost the order. These rules need no timer:
 //
 //   - Two connections are different devices only if the older one answers a probe (twins.go).
+//     Their sessions then stay, and copy each other's backlogs (device_namesake.go).
 //   - While another broker may have an older copy of a session, the session is "unsettled": it
 //     stores all that its client acknowledges and unsubscribes (history.go).
 //   - A session that has left ends only if its successor answers, and no broker has messages on
 //     their way to it (objection.go).
 //   - Each broker has a directory of listings for its neighbours' sessions (directory.go). A
-//     device whose broker has died therefore gets what waits for it on the next (device_backlog.go).
+//     device whose broker has died therefore gets what waits for it on the next one
+//     (device_backlog.go).
 //
 // With roamingClients, the directory also makes a session independent of its broker. A neighbour
 // hands kept messages over from a stand-in, which is a session that it creates for this purpose.
+// The MQTT sessions of a retired neighbour are adopted even without that setting.
 //
 //	kept.go               each neighbour of an absent broker is a source, wherever the subscriber is
 //	kept_spare.go         a neighbour stops keeping messages when all subscribers have moved

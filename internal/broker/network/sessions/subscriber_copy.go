@@ -11,7 +11,6 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 
@@ -181,10 +180,7 @@ func (c *backlogCopy) onRequest(request *copyRequest, from roaming.Route) {
 	c.round()
 }
 
-func (c *backlogCopy) isOldEnough(m *message.Message) bool {
-	sent := network.SentAt(m)
-	return m.BrokerInTime < c.until || (len(m.BrokerPath) > 0 && sent < c.until)
-}
+func (c *backlogCopy) isOldEnough(m *message.Message) bool { return isFromBefore(m, c.until) }
 
 // isInReach reports whether the TTLs let a message reach the new subscription, through this broker
 // or straight from its origin.

@@ -6,7 +6,6 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
-	"hopwire/internal/domain/network"
 )
 
 // The namesakes of a new subscription often have the same backlog. So the new subscription asks
@@ -62,12 +61,7 @@ func (s *subscriber) beginTurn(c *heardClaim, d *dest.Durable) {
 	s.endSuccessionLater(d)
 	d.Successor.TakesCopies = true
 	request := &copyRequest{Began: r.Began, To: successor{ID: d.Dest.ID, Key: d.Successor.Key},
-		Arrived: d.Successor.Arrived()}
-	if c.from.HasTTL() {
-		for _, p := range t.network.Directory().Peers(network.PeerLinked, network.PeerAway) {
-			request.Peers = append(request.Peers, p.ID)
-		}
-	}
+		Peers: t.peersInReach(c.from), Arrived: d.Successor.Arrived()}
 	r.CopiedUntil = t.rt.Wall() + copyMargin.Milliseconds()
 	s.save()
 	t.send(c.from, sessionMessage{ClientID: c.ClientID, Login: c.Login, Copy: request})

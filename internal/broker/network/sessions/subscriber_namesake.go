@@ -102,7 +102,7 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 	}
 	if c.Namesake.Began > r.Began {
 		s.copyFor(c.Namesake.Began, c.from).to = c.from
-	} else if c.State == roaming.Offline && c.Ending == nil { // else a copy is asking for late messages
+	} else if c.State == roaming.Offline && c.Ending == nil { // Ending only asks for late messages
 		s.askForCopy(c)
 	}
 }
