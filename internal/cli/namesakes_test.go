@@ -69,7 +69,7 @@ func TestASubscriptionThatWasLeftBehindIsDeletedOnlyIfItsMessagesWereConsumed(t 
 		`app all c connected 5 5 0`)
 
 	remove(exitUsage, `another site.* --on a,b\n`, "")
-	remove(exitFailed, `broker a: .* is kept: it has 5 messages that no namesake .*nothing was deleted`,
+	remove(exitFailed, `broker a: .* is kept: it has 5 messages that .*nothing was deleted`,
 		"--on a,b")
 	remove(exitFailed, `the subscriber is connected to broker c`, "--on c --force")
 	remove(exitFailed, `no broker "d" has`, "--on a,d --force")

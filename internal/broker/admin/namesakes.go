@@ -45,8 +45,8 @@ func (c *Compared) Refusal() string {
 }
 
 // Compare reads the subscription's messages, and then calls done. Only a namesake's own record of
-// a message counts as proof: a TTL or an outage may have kept any other message from it. The scan is
-// nil if the request was refused.
+// a message counts as proof: a TTL or an outage may have kept any other message from it. The scan
+// is nil if the request was refused.
 func (a *Admin) Compare(c Comparison, done func(Compared, error)) *Scan {
 	var out Compared
 	now := a.rt.Wall()
