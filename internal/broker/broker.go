@@ -221,6 +221,11 @@ func (b *Broker) DurableUse(clientID, name string) (*dest.Durable, dest.Use, err
 	return d, d.Use(b.subscribers.DescribeUse, b.mqtt.DescribeUse), nil
 }
 
+// IsMoving reports whether a durable subscription's move between brokers may be unfinished.
+func (b *Broker) IsMoving(d *dest.Durable) bool {
+	return b.subscribers.IsMoving(d) || b.mqtt.IsMoving(d)
+}
+
 func (b *Broker) transactionsOf(c *conn.Conn) txn.Use {
 	if x := b.connections[c]; x != nil {
 		return x.transactions.Use()

@@ -110,6 +110,20 @@ func TestWhatAnEarlierSubscriberHasConsumedPermitsNoRemoval(t *testing.T) {
 		"--all-brokers", "--on", "b")
 }
 
+// With any-broker, deleting the empty subscription on b would delete the backlog on a too.
+func TestASubscriptionWhoseMoveIsUnfinishedIsKept(t *testing.T) {
+	t.Parallel()
+	sites := startSites(t, "--clients=any-broker")
+	_, leave := readNews(t, sites[0])
+	leave()
+	publishNews(t, 3)
+	sites[0].Kill9()
+	_, leave = readNews(t, sites[1])
+	leave()
+	expect(t, exitFailed, `broker b: .* is kept: it may still be taking over messages`,
+		"remove-durable", "app", "all", "--all-brokers", "--on", "b", "-b", "b")
+}
+
 func TestTheMQTTSessionsOfOneClientIDAreCompared(t *testing.T) {
 	t.Parallel()
 	sites := startSites(t, "--clients=own-broker")

@@ -46,7 +46,7 @@ func (mg *management) CompareDurable(ctx context.Context, r operate.DurableCompa
 		return nil, err
 	}
 	c := admin.Comparison{Durable: network.DurableKey{ClientID: r.ClientID, Name: r.Name},
-		Cutoff: cutoff, Removes: r.Remove, By: manage.Operator(ctx)}
+		Cutoff: cutoff, IsMoving: mg.b.core.IsMoving, Removes: r.Remove, By: manage.Operator(ctx)}
 	for _, x := range r.Namesakes {
 		u := dest.Use{Consumed: &audit.Digest{}, HasForgotten: x.ForgottenMs != nil}
 		u.Consumed.Merge([2][]byte{x.Hashes}, math.MaxInt) // the size of a request limits it

@@ -17,6 +17,8 @@ type Comparison struct {
 	// namesake's consumer needs a moment for each new message.
 	Cutoff    dest.Cutoff
 	Namesakes []dest.Use
+	// IsMoving reports whether a deletion could also delete messages outside the subscription's queue.
+	IsMoving func(*dest.Durable) bool
 	// Removes deletes the subscription, unless Compared.Refusal gives a reason.
 	Removes bool
 	By      string
@@ -26,6 +28,7 @@ type Comparison struct {
 type Compared struct {
 	Unconsumed int64 // no namesake has consumed them
 	Unknown    int64 // a namesake may have consumed them, but does not remember that
+	IsMoving   bool
 	Removed    Removed
 }
 
@@ -40,6 +43,8 @@ func (c *Compared) Refusal() string {
 		return "it has " + plural.Of(c.Unconsumed, "message") + " that" + consumed
 	case c.Unknown > 0:
 		return unknown
+	case c.IsMoving:
+		return "it may still be taking over messages from another broker, which would be deleted too"
 	}
 	return ""
 }
@@ -83,7 +88,9 @@ func (a *Admin) Compare(c Comparison, done func(Compared, error)) *Scan {
 			done(out, err)
 			return
 		}
-		out.Unknown += s.Dest.Queue.Damage().Count
+		// A scan skips damaged messages, and those that a prepared XA branch may still roll back.
+		out.Unknown += s.Dest.Queue.Damage().Count + s.Dest.Queue.Withheld()
+		out.IsMoving = c.IsMoving(s)
 		switch {
 		case !c.Removes:
 			done(out, nil)

@@ -130,7 +130,8 @@ report_clients() {
 }
 
 # report_formats DIRECTORY: the log of a replicated store has a format file of its own.
-report_formats() { cat "$1/format" "$1/raft/format" 2>/dev/null | report formats; }
+# On a migrated host, the service's user reads them, because that user could put a link there.
+report_formats() { ${as_service:-} cat "$1/format" "$1/raft/format" 2>/dev/null | report formats; }
 
 receive_package() {
   folder=$(mktemp -d)

@@ -116,7 +116,7 @@ check_service() {
     cp -pT --remove-destination "$deploy_stage/$name" "$view/$name"
   done
   for name; do [ "$name" = environment ] || rm -f "$view/$name"; done
-  [ -z "${tree:-}" ] || chmod 755 "$tree"
+  [ -z "${tree:-}" ] || chmod 755 "$tree" "$tree/usr" "$tree/usr/bin"
   checked=yes
   output=$(base64 -d | unshare --mount sh -ec 'mount --bind "$1" "$2"; shift 2; exec "$@"' sh \
     $view "$(pwd -P)" $as_service env -i "PATH=$PATH" sh -es "$(command -v "$program")" 2>&1) ||

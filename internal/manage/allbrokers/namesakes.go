@@ -130,7 +130,7 @@ func (n *Network) RemoveNamesakes(ctx context.Context, request NamesakeRemoval,
 	}
 	key := network.DurableKey{ClientID: request.ClientID, Name: request.Name}
 	c := beginComparison(ctx, r, key, r.brokers)
-	c.onlyLaterCount = true
+	c.isForRemoval = true
 	chosen, err := c.choose(request.Brokers)
 	if err != nil {
 		return nil, err
@@ -164,8 +164,8 @@ type comparison struct {
 	*round
 	key  network.DurableKey
 	uses []answer[operate.DurableUse]
-	// onlyLaterCount ignores what an earlier subscriber has consumed, who may be another client.
-	onlyLaterCount bool
+	// isForRemoval ignores what an earlier subscriber has consumed, who may be another client.
+	isForRemoval bool
 }
 
 // beginComparison takes the cutoffs. Newer messages count as if they had come after a removal.
@@ -250,11 +250,11 @@ func (c *comparison) compare(ctx context.Context, brokers []*broker, removes boo
 		for _, other := range c.uses {
 			isLater := isUsedLater(other.value, own)
 			x.LastUsed = x.LastUsed && !isLater
-			if other.broker != b && (isLater || !c.onlyLaterCount) {
+			if other.broker != b && (isLater || !c.isForRemoval) {
 				request.Namesakes = append(request.Namesakes, other.value.Consumed)
 			}
 		}
-		if own.Size == 0 && !removes {
+		if own.Size == 0 && !c.isForRemoval {
 			return x, nil
 		}
 		compared, err := Post[operate.DurableCompared](ctx, b, ComparePath, request)

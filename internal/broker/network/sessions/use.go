@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/audit"
@@ -32,6 +33,26 @@ func (t *Devices) DescribeUse(d *dest.Durable, u *dest.Use) {
 			t.describeLastUse(u, s.header.OfflineSince)
 		}
 	}
+}
+
+// IsMoving reports whether deleting a durable subscription could also delete messages that are not
+// in its queue: those in its parts, or in an older copy of its session on another broker.
+func (t *Subscribers) IsMoving(d *dest.Durable) bool {
+	s := t.sessionOf(d)
+	return s != nil && s.isMoving()
+}
+
+// IsMoving is like that of Subscribers.
+func (t *Devices) IsMoving(d *dest.Durable) bool {
+	s := t.byClientID[d.Key.ClientID]
+	return s != nil && s.isMoving()
+}
+
+func (s *session) isMoving() bool {
+	h := &s.header
+	hasParts := func(sub *Subscription) bool { return len(sub.Parts) > 0 }
+	mayHaveOlderCopy := h.Unsettled && !h.left() && !h.isMarked()
+	return mayHaveOlderCopy || len(h.Sources) > 0 || slices.ContainsFunc(s.Subscriptions(), hasParts)
 }
 
 func (t *table) describeLastUse(u *dest.Use, wall int64) {
