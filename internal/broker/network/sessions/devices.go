@@ -127,6 +127,9 @@ func (t *Devices) Open(c *conn.Conn, r Request, send WillSender) (
 	s.header.OfflineSince = 0
 	s.header.User = c.Permissions.User()
 	delete(t.claims, c.ClientID)
+	if s.header.isMarked() && t.rt.SeparateSites && !t.network.Joined() {
+		s.unmark() // with own-broker, no echo would ever end the mark
+	}
 	if s.header.isMarked() {
 		claim.states = nil // their sessions are about to be marked too
 		s.flagBacklog()

@@ -45,12 +45,15 @@ func (s *subscriber) askForCopy(c *heardClaim) {
 		return
 	}
 	d.TakeEarlierMessages()
-	isSame := func(x heardClaim) bool { return x.Namesake.Began == c.Namesake.Began }
-	if i := slices.IndexFunc(turns.waiting, isSame); i >= 0 {
-		turns.waiting[i] = *c // the route may have changed
-	} else if turns.asked == 0 || turns.asked == c.Namesake.Began {
+	isOfSameBroker := func(x heardClaim) bool { return x.from.Broker() == c.from.Broker() }
+	switch i := slices.IndexFunc(turns.waiting, isOfSameBroker); {
+	case turns.asked == 0 || turns.asked == c.Namesake.Began:
 		s.beginTurn(c, d)
-	} else {
+	case i >= 0:
+		turns.waiting[i] = *c // the route may have changed
+	case len(turns.waiting) == maxNamesakes: // it is asked at once, which only costs traffic
+		s.beginTurn(c, d)
+	default:
 		turns.waiting = append(turns.waiting, *c)
 	}
 }

@@ -92,10 +92,12 @@ func (d *directory) introduceAll(added *listing) {
 	if !d.t.hasNamesakes() || len(all) < 2 {
 		return
 	}
-	isIntroduced := func(l *listing) bool { return l.use.isIntroduced }
-	others := slices.DeleteFunc(slices.Collect(maps.Values(all)), isIntroduced)
-	slices.SortFunc(others, compareListings)
-	for _, l := range others {
+	hasNoNews := func(l *listing) bool {
+		return l != added && (l.use.isIntroduced || !d.isDistant(l, added))
+	}
+	concerned := slices.DeleteFunc(slices.Collect(maps.Values(all)), hasNoNews)
+	slices.SortFunc(concerned, compareListings)
+	for _, l := range concerned {
 		d.introduce(l)
 	}
 }
