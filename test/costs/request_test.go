@@ -115,6 +115,10 @@ func (s *site) expand(text string) string {
 		case "$key": // of one message in the second half of the backlog
 			s.made++
 			return fmt.Sprint("k", int(s.size)-1-s.made%(int(s.size)/2))
+		case "$cutoff":
+			var use struct{ Cutoff string }
+			s.decode(s.do("GET /api/v1/durables/use?clientId=reader1&name=kept", ""), &use)
+			return use.Cutoff
 		case "$letter":
 			return s.nextID("late.first")
 		case "$letters":

@@ -35,6 +35,10 @@ var routes = []row{
 	{growth: linear, text: "/consumers"},
 	{growth: linear, text: "/producers"},
 	{growth: linear, text: "/durables"},
+	{growth: flat, text: "/durables/use?clientId=reader1&name=kept"},
+	{growth: linear, text: `/durables/compare {"clientId":"reader1","name":"kept",` +
+		`"cutoff":"$cutoff"}`},
+	{growth: linear, text: "/all/namesakes"},
 	{growth: linear, text: "/jobs"},
 
 	{growth: flat, text: "/messages?queue=backlog"},
@@ -61,6 +65,8 @@ var routes = []row{
 	{growth: flat, text: `/destinations/resume {"name":"busy"}`},
 	{growth: flat, text: `/connections/close {"id":"$client"}`},
 	{growth: flat, text: `/durables/delete {"clientId":"$away","name":"kept"}`},
+	{growth: flat, text: `/all/durables/delete {"clientId":"$away","name":"kept",` +
+		`"brokers":["a"]}`},
 	{growth: flat, text: `/jobs/delete {"id":"$job"}`},
 	{growth: flat, text: `/transactions/decide {"id":"$xid","commit":true}`},
 	{growth: flat, text: `/tracing {"oneIn":0}`},
@@ -87,7 +93,8 @@ func routeRequests(s *site) (all []request) {
 		path := r.text[:strings.IndexAny(r.text+" ", "? ")]
 		rows = append(rows, path)
 		all = append(all, requestOf(r, (*site).route))
-		if slices.Contains(names, "/all"+path) {
+		isItsRow := func(other row) bool { return strings.HasPrefix(other.text, "/all"+path+" ") }
+		if slices.Contains(names, "/all"+path) && !slices.ContainsFunc(routes, isItsRow) {
 			rows = append(rows, "/all"+path)
 			r.text = "/all" + r.text
 			all = append(all, requestOf(r, (*site).route))

@@ -384,9 +384,9 @@ func (m *MergedFinding) blameAbsent(g *causeGroup) {
 var networkVerbs = []string{"retry", "purge", "resume", "pause", "move", "delete", "dead-letters",
 	"disconnect"}
 
-func isOfOneDurable(command string) bool {
-	arguments, isRemoval := strings.CutPrefix(command, "hopwire remove-durable ")
-	return isRemoval && !strings.HasPrefix(arguments, "--offline")
+// removesOneDurable takes the words of a command: hopwire, the verb and the arguments.
+func removesOneDurable(words []string) bool {
+	return len(words) == 3 && words[1] == "remove-durable" && !strings.HasPrefix(words[2], "--offline")
 }
 
 // SelectBrokers adds the flags for some brokers to the commands of a fix, and returns both.
@@ -399,7 +399,7 @@ func SelectBrokers(fix string, commands, brokers []string) (string, []string) {
 		}
 		if len(brokers) > 1 && slices.Contains(networkVerbs, words[1]) {
 			words[1] += " --all-brokers"
-		} else if len(brokers) > 1 && isOfOneDurable(command) {
+		} else if len(brokers) > 1 && removesOneDurable(words) {
 			words[1] += " --all-brokers --on " + advice.Argument(strings.Join(brokers, ","))
 		} else {
 			for _, name := range brokers {
