@@ -94,11 +94,12 @@ func (p planted) arguments() (all []map[string]any) {
 			"pageSize": 9, "filter": "", "selector": "", "user": "", "password": "", "delimiter": ",",
 			"headers": map[string]string{}, "includeDestinationName": true, "connectorName": "c",
 			"start": "2000-01-01 00:00:00", "finish": "2200-01-01 00:00:00", "exitCode": 0,
-			"discoveryAddress": "tcp://127.0.0.1:0", "type": "Queue"}
+			"discoveryAddress": "tcp://127.0.0.1:0", "type": "Queue", "cutoff": "",
+			"brokers": []string{"a"}}
 		all = append(all, plain)
 		for _, more := range []map[string]any{
-			{"selector": "note LIKE 'PLANT%'", "action": "delete", "local": true},
-			{"grep": "PLANT", "action": "move"},
+			{"selector": "note LIKE 'PLANT%'", "action": "delete", "local": true, "remove": true},
+			{"grep": "PLANT", "action": "move", "force": true},
 			{"id": id, "message": id, "messageId": id, "action": "retry"},
 			{"correlationId": secret, "consumed": true, "dryRun": true},
 			{"anywhere": true, "origin": "queue://blue.a"}} {
