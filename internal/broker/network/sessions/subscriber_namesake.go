@@ -39,7 +39,7 @@ type namesakes struct {
 	late lateQuery
 	// metBy is the Number of the connection for which the answers were last evaluated.
 	metBy uint64
-	// unanswered is the claim with which the subscription has begun, until its echo is complete.
+	// unanswered is the claim with which the subscription has begun, until its echo has come.
 	unanswered *claim
 	// hasHeardOfDistant means that a hub has reported a distant namesake since the latest claim.
 	hasHeardOfDistant bool
@@ -143,16 +143,17 @@ func (s *subscriber) markShared() {
 
 // floodWithoutWaiting sends the claim of a command that does not wait for the answers. s may be
 // nil. On a link, a message that the client has consumed from a namesake may be ahead of that
-// namesake's answer. So a new subscription flags older messages until all answers have come.
+// namesake's answer. So a new subscription flags older messages until the echo of its claim.
 func (t *Subscribers) floodWithoutWaiting(cl *claim, s *subscriber) {
 	isNew := cl.wanted != nil && (s == nil || !s.continuesFor(cl))
 	if !isNew || cl.IsOfSeparateSite {
 		t.network.Flood(cl.Claim, nil)
 		return
 	}
-	cl.isUnanswered = t.network.Flood(cl.Claim, func(incomplete bool) {
+	cl.isUnanswered = t.network.Flood(cl.Claim, func(bool) {
+		// Even an incomplete echo ends the flags, because a link that has failed begins with claims.
 		s := asSubscriber(t.byClientID[cl.ClientID])
-		if !incomplete && s != nil && s.namesakes.unanswered == cl {
+		if s != nil && s.namesakes.unanswered == cl {
 			s.namesakes.unanswered = nil
 			s.markShared()
 		}
