@@ -51,6 +51,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 		"Export", "Search", "Status", "Trace", "Watch",
 		"BrokerID", "Describe", "DestinationKeys", "DestinationSettings", "Identity", "Roster",
 		"Endpoints", "IsTransportConnectorOpen", "TempUsage", "UnstartedTransportConnectors", "Count",
+		"DurableUse",
 		"Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)
 	ctx := reflect.ValueOf(manage.ReadOnly(t.Context()))
@@ -66,6 +67,9 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 				isCutoff := i == 2 && (m.Name == "Purge" || m.Name == "Remove")
 				if arg.Kind() == reflect.String && !isCutoff {
 					arg.SetString("start") // both a queue and an action of ChangeConnector
+				}
+				if c, ok := reflect.TypeAssert[*operate.DurableComparison](arg.Addr()); ok {
+					c.Remove = true // without it, a comparison only reads
 				}
 				args = append(args, arg)
 			}
