@@ -244,3 +244,9 @@ func MetaNames() []string {
 	return append(peering.MetaNames(), journal.MetaNextID, journal.MetaNextSequence, peers.MetaName,
 		dest.MetaSelectors, ingress.MetaResendsExpected, ingress.MetaForgottenUntil)
 }
+
+// Answer is a broker's answer for --clients.
+type Answer = network.Answer
+
+// NoAnswer is the Answer of a broker that has been given none.
+const NoAnswer = network.NoAnswer

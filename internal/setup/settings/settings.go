@@ -14,7 +14,6 @@ import (
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/netio/transport"
@@ -335,12 +334,12 @@ func checkPeer(u *config.URI) error {
 }
 
 // answerOf returns the answer for --clients that a broker compares with those of its peers.
-func answerOf(c *config.Broker) network.Answer {
+func answerOf(c *config.Broker) broker.Answer {
 	switch {
 	case c.HasRoamingAttribute:
 		return ""
 	case c.Clients == "":
-		return network.NoAnswer
+		return broker.NoAnswer
 	}
-	return network.Answer(c.Clients)
+	return broker.Answer(c.Clients)
 }
