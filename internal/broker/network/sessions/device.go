@@ -69,7 +69,7 @@ func (s *Device) Subscribe(sub *Subscription) {
 		s.takeNeighboursBacklog(sub.Filter)
 	}
 	if s.header.isMarked() && sub.ownsDurable() && (old == nil || !old.ownsDurable()) {
-		s.awaitCopies(s.subscriptions[sub.Filter])
+		s.awaitCopies(s.subscriptions[sub.Filter], s.t.rt.Wall())
 		s.durable(sub.Durable).MarkSharedUntil(s.t.rt.Wall())
 		s.tellNamesakes(0)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -14,7 +15,7 @@ import (
 //
 //	b -> all  claim
 //	a -> b    report   offers the filter
-//	b -> a    request  a stores the time. Later messages reach b directly, and are not copied
+//	b -> a    request  in a's turn. a stores the time, because later messages reach b directly
 //	a -> b    copies   as soon as a's session has no connection
 //
 // The copy has no end. Its position is stored, and it continues from there whenever an old enough
@@ -24,6 +25,8 @@ import (
 type filterCopies struct {
 	// Began is the time before which the subscription may lack messages. It identifies its copies.
 	Began roaming.ConnectTime `json:"began"`
+	// MadeAt is when the subscription was made, in ms since the epoch, or 0 if it predates the mark.
+	MadeAt int64 `json:"madeAt,omitempty"`
 	// Sent has the copies of this subscription's backlog, one for each broker at most.
 	Sent []copyProgress `json:"sent,omitempty"`
 }
@@ -37,18 +40,25 @@ type copyKey struct {
 type deviceCopy struct {
 	copyKey
 	s        *Device
-	firstHop message.BrokerID
+	to       roaming.Route
 	progress copyProgress
 	copier   roaming.Copier
 	// isRunning means that a round is running. isDue means that a message has arrived since it began.
 	isRunning, isDue bool
+	hasCaughtUp      bool // the first round has ended
 }
 
 // awaitCopies makes a subscription ask each namesake for its backlog.
-func (s *Device) awaitCopies(old *Subscription) {
+func (s *Device) awaitCopies(old *Subscription, madeAt int64) {
 	sub := new(*old)
-	sub.Copies = &filterCopies{Began: s.now()}
+	sub.Copies = &filterCopies{Began: s.now(), MadeAt: madeAt}
 	s.store(sub)
+}
+
+// isKnownToOlder reports whether a message is itself a copy that an older namesake does not
+// need. That namesake has collected the message too, or asks the message's source itself.
+func (f *filterCopies) isKnownToOlder(m *message.Message, began roaming.ConnectTime) bool {
+	return began < f.Began && m.RedeliveryCounter > 0 && f.MadeAt != 0 && isFromBefore(m, f.MadeAt)
 }
 
 // progressFor returns the stored state of the copy for a broker, or the zero value.
@@ -76,15 +86,30 @@ func (s *Device) offersTo(broker message.BrokerID) map[string]roaming.ConnectTim
 	return offers
 }
 
-// askForCopies answers a namesake's offers.
+// askForCopies answers a namesake's offers when its turn has come.
 func (s *Device) askForCopies(offers map[string]roaming.ConnectTime, from roaming.Route) {
-	wanted := slices.DeleteFunc(s.durableSubscriptions(), func(sub *Subscription) bool {
+	wanted := s.lackingCopies(offers)
+	for _, sub := range wanted {
+		s.durable(sub.Durable).TakeEarlierMessages()
+	}
+	if len(wanted) > 0 {
+		s.askInTurn(copyTurn{from.Broker(), func() bool { return s.requestCopies(offers, from) }})
+	}
+}
+
+// lackingCopies returns the subscriptions for which a namesake's offers need a request.
+func (s *Device) lackingCopies(offers map[string]roaming.ConnectTime) []*Subscription {
+	return slices.DeleteFunc(s.durableSubscriptions(), func(sub *Subscription) bool {
 		served, isOffered := offers[sub.Filter]
 		return !isOffered || sub.Copies == nil || served == sub.Copies.Began ||
 			s.durable(sub.Durable) == nil
 	})
-	if len(wanted) == 0 {
-		return
+}
+
+func (s *Device) requestCopies(offers map[string]roaming.ConnectTime, from roaming.Route) bool {
+	wanted := s.lackingCopies(offers)
+	if len(wanted) == 0 || !s.header.isMarked() {
+		return false
 	}
 	to, peers := s.arrive().successors(), s.t.peersInReach(from)
 	requests := map[string]copyRequest{}
@@ -92,13 +117,15 @@ func (s *Device) askForCopies(offers map[string]roaming.ConnectTime, from roamin
 		d := s.durable(sub.Durable)
 		d.TakeEarlierMessages()
 		d.Successor.TakesCopies = true
-		requests[sub.Filter] = copyRequest{Began: sub.Copies.Began, To: to[sub.Filter], Peers: peers}
+		requests[sub.Filter] = copyRequest{Began: sub.Copies.Began, To: to[sub.Filter], Peers: peers,
+			Arrived: d.Successor.Arrived()}
 	}
 	// The subscription may have the same messages already. The history then drops the second one.
 	s.header.HasRepeats = true
 	s.history.unsettle()
 	s.save()
 	s.send(from, sessionMessage{Copies: requests})
+	return true
 }
 
 func (s *Device) onCopyRequests(requests map[string]copyRequest, from roaming.Route) {
@@ -108,11 +135,22 @@ func (s *Device) onCopyRequests(requests map[string]copyRequest, from roaming.Ro
 			s.beginCopy(sub, &request, from)
 		}
 	}
+	s.reportCaughtUp(from)
+}
+
+// reportCaughtUp lets a namesake ask the next one, unless a copy for it is in its first round.
+func (s *Device) reportCaughtUp(to roaming.Route) {
+	for filter := range s.subscriptions {
+		if c := s.marking.copies[copyKey{to.Broker(), filter}]; c != nil && !c.hasCaughtUp {
+			return
+		}
+	}
+	s.send(to, sessionMessage{CopiedSoFar: true})
 }
 
 func (s *Device) beginCopy(sub *Subscription, request *copyRequest, to roaming.Route) {
 	m, d := &s.marking, s.durable(sub.Durable)
-	c := &deviceCopy{copyKey: copyKey{to.Broker(), sub.Filter}, s: s, firstHop: to.Path[0],
+	c := &deviceCopy{copyKey: copyKey{to.Broker(), sub.Filter}, s: s, to: to,
 		progress: sub.Copies.progressFor(to.Broker())}
 	p := &c.progress
 	isKnown := p.Began == request.Began && p.From == d.Dest.ID && p.Into == request.To.ID
@@ -130,8 +168,13 @@ func (s *Device) beginCopy(sub *Subscription, request *copyRequest, to roaming.R
 	if s.conn != nil { // the filter is offered again when the connection has closed
 		return
 	}
+	arrived := audit.ArrivedDigest(request.Arrived)
+	wanted := func(x *message.Message) bool {
+		isNeedless := arrived.Has(x) || sub.Copies.isKnownToOlder(x, request.Began)
+		return !isNeedless && isFromBefore(x, p.Until) && request.isInReach(x, to)
+	}
 	c.copier = s.t.handovers.Copy(d, s.t.network, to.Path, request.To.ID, request.To.Key, p.Position,
-		func(x *message.Message) bool { return isFromBefore(x, p.Until) && request.isInReach(x, to) })
+		wanted)
 	if m.copies == nil {
 		m.copies = map[copyKey]*deviceCopy{}
 	}
@@ -172,6 +215,10 @@ func (c *deviceCopy) round() {
 			c.progress.Position = position
 			c.storeProgress()
 		}
+		if !c.hasCaughtUp {
+			c.hasCaughtUp = true
+			c.s.reportCaughtUp(c.to)
+		}
 		if err != nil {
 			c.fail(err)
 		} else if c.isDue {
@@ -185,7 +232,7 @@ func (c *deviceCopy) round() {
 func (c *deviceCopy) fail(err error) {
 	m := &c.s.marking
 	c.stop()
-	isHopeless := m.retry == lastSearch && !c.s.t.network.Forwards(c.firstHop)
+	isHopeless := m.retry == lastSearch && !c.s.t.network.Forwards(c.to.Path[0])
 	if !errors.Is(err, roaming.ErrNoCarrier) && !isHopeless && m.telling == nil {
 		m.retry = min(max(2*m.retry, firstSearch), lastSearch)
 		c.s.tellNamesakes(m.retry)
@@ -207,7 +254,8 @@ func (c *deviceCopy) storeProgress() {
 	})
 	sent = append(sent[max(0, len(sent)+1-maxNamesakes):], c.progress)
 	sub := new(*old)
-	sub.Copies = &filterCopies{Began: old.Copies.Began, Sent: sent}
+	sub.Copies = new(*old.Copies)
+	sub.Copies.Sent = sent
 	c.s.store(sub)
 }
 

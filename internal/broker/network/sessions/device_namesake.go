@@ -73,7 +73,7 @@ func (s *Device) mark(at roaming.ConnectTime) {
 		h.ApartUntil = math.MaxInt64
 		s.stopMoving()
 		for _, sub := range s.durableSubscriptions() {
-			s.awaitCopies(sub) // the client may have taken its messages to a namesake
+			s.awaitCopies(sub, 0) // the client may have taken its messages to a namesake
 		}
 		s.flagBacklog()
 		s.tellNamesakes(0)
@@ -130,6 +130,10 @@ func (s *Device) stopMoving() {
 		clear(s.arrival.holders)
 	}
 	h.Sources = slices.DeleteFunc(h.Sources, func(x source) bool { return x.Broker != s.t.rt.ID })
+	// A stand-in has its kept messages in a part that only its successor would have asked for.
+	for _, sub := range s.durableSubscriptions() {
+		h.Sources = s.withFrozenParts(h.Sources, sub)
+	}
 	if s.departure != nil {
 		s.departure.stay(false)
 	} else {
@@ -231,14 +235,14 @@ func (s *Device) answerNamesake(c *roaming.Claim, from roaming.Route) {
 	}
 }
 
-// onNamesakeMessage handles a session message with Namesake, Apart or Copies.
+// onNamesakeMessage handles a session message with Namesake, Apart, Copies or CopiedSoFar.
 func (t *Devices) onNamesakeMessage(m *sessionMessage, from roaming.Route) {
 	s, cl := asDevice(t.sessionFor(m.ClientID, m.Login, from)), t.claims[m.ClientID]
 	var doubted roaming.ConnectTime
 	if m.Namesake != nil {
 		doubted = m.Namesake.Doubted
 	}
-	if cl != nil && cl.Login == m.Login && m.Copies == nil {
+	if cl != nil && cl.Login == m.Login && (m.Namesake != nil || m.Apart) {
 		cl.hasOffers = cl.hasOffers || (m.Namesake != nil && len(m.Namesake.Offers) > 0)
 		cl.doubted = max(cl.doubted, cmp.Or(doubted, t.network.NextConnectTime(cl.ConnectTime)))
 	}
@@ -246,6 +250,8 @@ func (t *Devices) onNamesakeMessage(m *sessionMessage, from roaming.Route) {
 	case s == nil || t.rt.Stopping():
 	case m.Copies != nil:
 		s.onCopyRequests(m.Copies, from)
+	case m.CopiedSoFar:
+		s.endTurn(from.Broker())
 	case m.Namesake != nil:
 		s.mark(doubted)
 		s.onReport(m.Namesake, from)

@@ -299,7 +299,7 @@ func (t *Devices) OnSessionMessage(text []byte, from roaming.Route) (valid bool)
 	if m == nil {
 		return valid
 	}
-	if m.Namesake != nil || m.Apart || m.Copies != nil {
+	if m.Namesake != nil || m.Apart || m.Copies != nil || m.CopiedSoFar {
 		if m.Namesake != nil && !m.Namesake.Doubted.Valid() {
 			return false
 		}

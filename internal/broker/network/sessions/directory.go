@@ -43,7 +43,7 @@ type directory struct {
 	active bool
 	relays bool // this broker has had two neighbours at the same time
 	// toldPeers is the listMark.Peers that the neighbours have been sent.
-	toldPeers []message.BrokerID
+	toldPeers []peerHash
 	review    spareReview
 	// sibling is the directory of Subscribers for that of Devices, and the reverse. The same network
 	// durable subscriptions keep messages for both.
@@ -85,14 +85,15 @@ type peerEntry struct {
 
 	// Peers, in the scope Failover, has the neighbour's own peers (tellPeers). IsOneHop means
 	// that a TTL of 1 applies to its link.
-	Peers    []message.BrokerID `json:"peers,omitempty"`
-	IsOneHop bool               `json:"oneHop,omitempty"`
+	Peers    []peerHash `json:"peers,omitempty"`
+	IsOneHop bool       `json:"oneHop,omitempty"`
 
 	// Run identifies the run of the neighbour that has sent the last list of sessions.
 	Run uint64 `json:"run,omitempty"`
 	// Synced is the highest connect time that the neighbour has reported to be on its disk.
 	Synced roaming.ConnectTime `json:"synced,omitempty"`
 
+	hash      peerHash          // of its own id
 	spare     []*dest.Durable   // the network durables toward it whose subscribers have all moved
 	release   func()            // releases its kept messages, if they wait for its list; or nil
 	isListing bool              // its list of sessions has begun, and not ended
@@ -177,7 +178,7 @@ type listMark struct {
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
 	// Peers is that of the sender's peerEntry.
-	Peers []message.BrokerID `json:"peers,omitempty"`
+	Peers []peerHash `json:"peers,omitempty"`
 	// Run identifies the sender's run. Stored is the highest connect time in its store at its start,
 	// and Synced the highest that is on its disk now. They come with Begins.
 	Run    uint64              `json:"run,omitempty"`
@@ -395,7 +396,7 @@ func (d *directory) listSession(peer message.BrokerID, s *session) {
 
 func (d *directory) peer(id message.BrokerID) *peerEntry {
 	if d.peers[id] == nil {
-		d.peers[id] = &peerEntry{listings: map[*listing]bool{}}
+		d.peers[id] = &peerEntry{hash: hashOfPeer(id), listings: map[*listing]bool{}}
 	}
 	return d.peers[id]
 }

@@ -37,6 +37,7 @@ type session struct {
 	history       history
 	telling       loop.Timer // repeats the claim after an unsubscribe
 	previews      previews   // only in MQTT
+	turns         *copyTurns // nil until the session has asked a namesake for its backlog
 	// isOnlyCopy means that no other broker can have a session with the same login.
 	isOnlyCopy bool
 

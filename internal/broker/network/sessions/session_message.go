@@ -46,11 +46,12 @@ type sessionMessage struct {
 	// Copy asks a namesake for its backlog. CopiedSoFar says that only late messages may follow, and
 	// Copied ends that copy (subscriber_copy.go).
 	Copy        *copyRequest `json:"copy,omitempty"`
-	CopiedSoFar *copyEnd     `json:"copiedSoFar,omitempty"`
+	CopiedSoFar bool         `json:"copiedSoFar,omitempty"`
 	Copied      *copyEnd     `json:"copied,omitempty"`
 	// DistantUse tells a spoke of the namesakes that its claims do not reach (subscriber_distant.go).
 	DistantUse *distantUse `json:"distantUse,omitempty"`
-	// Namesake is the report of a marked MQTT session. Copies answers its offers, by filter.
+	// Namesake is the report of a marked MQTT session. Copies answers its offers, by filter, and
+	// is itself answered with CopiedSoFar.
 	Namesake *namesakeReport        `json:"namesake,omitempty"`
 	Copies   map[string]copyRequest `json:"copies,omitempty"`
 }

@@ -85,9 +85,9 @@ func (t *Subscribers) onCopyMessage(m *sessionMessage, from roaming.Route) {
 		if m.Copied.For == r.Began && r.noteCopied(m.Copied.Began) {
 			s.save()
 		}
-		s.endTurn(m.Copied.Began)
-	case m.CopiedSoFar != nil:
-		s.endTurn(m.CopiedSoFar.Began)
+		s.endTurn(from.Broker())
+	case m.CopiedSoFar:
+		s.endTurn(from.Broker())
 	// The requester has learned the login from a matching claim.
 	case m.Login == s.header.Login:
 		s.copyFor(m.Copy.Began, from).onRequest(m.Copy, from)
@@ -228,16 +228,13 @@ func (c *backlogCopy) round() {
 // endTurn lets the new subscription ask its next namesake.
 func (c *backlogCopy) endTurn() {
 	if c.request.Arrived != nil {
-		c.s.send(c.to, sessionMessage{CopiedSoFar: c.end()})
+		c.s.send(c.to, sessionMessage{CopiedSoFar: true})
 	}
 }
 
-func (c *backlogCopy) end() *copyEnd {
-	return &copyEnd{Began: c.s.header.Failover.Began, For: c.request.Began}
-}
-
 func (c *backlogCopy) finish() {
-	c.s.send(c.to, sessionMessage{Copied: c.end()})
+	end := &copyEnd{Began: c.s.header.Failover.Began, For: c.request.Began}
+	c.s.send(c.to, sessionMessage{Copied: end})
 	c.stop()
 	c.forgetProgress()
 }

@@ -8,21 +8,6 @@ import (
 	"hopwire/internal/broker/network/roaming"
 )
 
-// The namesakes of a new subscription often have the same backlog. So the new subscription asks
-// them in turn, and tells each which messages have arrived. A namesake's turn ends when it has sent
-// the messages that it has now; its copy then stays open for late messages.
-
-// turnSilence ends the turn of a namesake that sends nothing, for example because its link has
-// failed. Its copy goes on, so the price of a mistake is only that messages cross a link twice.
-const turnSilence = copyMargin
-
-// copyTurns is the order in which a subscription asks its namesakes for their backlogs.
-type copyTurns struct {
-	waiting []heardClaim
-	asked   roaming.ConnectTime // the Began of the namesake whose turn it is, or 0
-	silence loop.Timer
-}
-
 func (r *failoverRecord) noteCopied(began roaming.ConnectTime) (isNew bool) {
 	isNew = began < r.Began && !slices.Contains(r.Copied, began)
 	if isNew {
@@ -40,26 +25,21 @@ func (s *subscriber) lacksCopy(c *heardClaim) bool {
 
 // askForCopy asks a namesake for its backlog when its turn has come, unless that is needless.
 func (s *subscriber) askForCopy(c *heardClaim) {
-	d, turns := s.durable(s.durableKey.Name), &s.namesakes.turns
+	d := s.durable(s.durableKey.Name)
 	if d == nil || !s.lacksCopy(c) {
 		return
 	}
 	d.TakeEarlierMessages()
-	isOfSameBroker := func(x heardClaim) bool { return x.from.Broker() == c.from.Broker() }
-	switch i := slices.IndexFunc(turns.waiting, isOfSameBroker); {
-	case turns.asked == 0 || turns.asked == c.Namesake.Began:
-		s.beginTurn(c, d)
-	case i >= 0:
-		turns.waiting[i] = *c // the route may have changed
-	case len(turns.waiting) == maxNamesakes: // it is asked at once, which only costs traffic
-		s.beginTurn(c, d)
-	default:
-		turns.waiting = append(turns.waiting, *c)
-	}
+	heard := *c
+	s.askInTurn(copyTurn{c.from.Broker(), func() bool { return s.requestCopy(&heard) }})
 }
 
-func (s *subscriber) beginTurn(c *heardClaim, d *dest.Durable) {
-	t, r := s.t, s.header.Failover
+func (s *subscriber) requestCopy(c *heardClaim) (isNeeded bool) {
+	t, r, d := s.t, s.header.Failover, s.durable(s.durableKey.Name)
+	if d == nil || !s.isNamesake(&c.Claim) || !s.lacksCopy(c) {
+		return false
+	}
+	d.TakeEarlierMessages()
 	s.beginSuccession(d, jmsFilter)
 	s.endSuccessionLater(d)
 	d.Successor.TakesCopies = true
@@ -68,40 +48,7 @@ func (s *subscriber) beginTurn(c *heardClaim, d *dest.Durable) {
 	r.CopiedUntil = t.rt.Wall() + copyMargin.Milliseconds()
 	s.save()
 	t.send(c.from, sessionMessage{ClientID: c.ClientID, Login: c.Login, Copy: request})
-	s.namesakes.turns.asked = c.Namesake.Began
-	s.watchTurn(d)
-}
-
-func (s *subscriber) watchTurn(d *dest.Durable) {
-	turns, succession, offered := &s.namesakes.turns, d.Successor, d.Successor.Offered
-	loop.Stop(&turns.silence)
-	turns.silence = s.t.rt.After(turnSilence, func() {
-		if d.Successor == succession && succession.Offered != offered {
-			s.watchTurn(d)
-		} else {
-			s.endTurn(turns.asked)
-		}
-	})
-}
-
-// endTurn asks the next namesake, if it is the turn of the namesake that began at a given time.
-func (s *subscriber) endTurn(began roaming.ConnectTime) {
-	turns := &s.namesakes.turns
-	if turns.asked != began {
-		return
-	}
-	loop.Stop(&turns.silence)
-	turns.asked = 0
-	if s.t.byClientID[s.header.ClientID] != s.session || s.header.left() || s.t.rt.Stopping() {
-		turns.waiting = nil
-	}
-	for turns.asked == 0 && len(turns.waiting) > 0 {
-		c := turns.waiting[0]
-		turns.waiting = turns.waiting[1:]
-		if s.isNamesake(&c.Claim) {
-			s.askForCopy(&c)
-		}
-	}
+	return true
 }
 
 // endSuccessionLater frees the memory with which d detects duplicate copies, once no copy has come

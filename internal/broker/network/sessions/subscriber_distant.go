@@ -1,6 +1,8 @@
 package sessions
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"maps"
 	"slices"
 
@@ -34,15 +36,24 @@ type listedUse struct {
 
 func (t *table) hasNamesakes() bool { return t.needsProof() && !t.rt.SeparateSites }
 
+// peerHash stands for a broker's id. An id can contain a host name, and any user can claim to be a
+// neighbour, so a neighbour can only recognise the ids that it knows already.
+type peerHash string
+
+func hashOfPeer(id message.BrokerID) peerHash {
+	sum := sha256.Sum256([]byte(id))
+	return peerHash(hex.EncodeToString(sum[:8]))
+}
+
 // tellPeers tells the neighbours which brokers hear this broker's claims directly. Of a hub's many
 // peers it names only some, which costs needless answers about the others.
 func (d *directory) tellPeers() {
 	if !d.t.hasNamesakes() || len(d.toldPeers) == network.HubLinks {
 		return
 	}
-	var peers []message.BrokerID
+	var peers []peerHash
 	for _, p := range d.t.network.Directory().Peers(network.PeerLinked, network.PeerAway) {
-		peers = append(peers, p.ID)
+		peers = append(peers, hashOfPeer(p.ID))
 	}
 	peers = peers[:min(len(peers), network.HubLinks)]
 	if !slices.Equal(peers, d.toldPeers) {
@@ -54,7 +65,7 @@ func (d *directory) tellPeers() {
 // isDistant reports whether another listing is that of a namesake which l's claims do not reach.
 func (d *directory) isDistant(l, other *listing) bool {
 	own, others := d.peers[l.peer], d.peers[other.peer]
-	isReached := other.peer == l.peer || slices.Contains(own.Peers, other.peer) ||
+	isReached := other.peer == l.peer || slices.Contains(own.Peers, others.hash) ||
 		(!own.IsOneHop && !others.IsOneHop)
 	if isReached || other.Left || other.Topic != l.Topic || !d.t.network.IsKnown(other.peer) {
 		return false

@@ -43,7 +43,6 @@ type namesakes struct {
 	unanswered *claim
 	// hasHeardOfDistant means that a hub has reported a distant namesake since the latest claim.
 	hasHeardOfDistant bool
-	turns             copyTurns
 	// copyEnd ends the detection of duplicate copies.
 	copyEnd loop.Timer
 }

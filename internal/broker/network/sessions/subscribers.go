@@ -98,7 +98,7 @@ func (t *Subscribers) OnSessionMessage(text []byte, from roaming.Route) (valid b
 	if !t.isValid(m) {
 		return false
 	}
-	if m.Copy != nil || m.CopiedSoFar != nil || m.Copied != nil {
+	if m.Copy != nil || m.CopiedSoFar || m.Copied != nil {
 		t.onCopyMessage(m, from)
 		return true
 	}

@@ -130,21 +130,27 @@ func (s *session) inherit(states []*sessionState, own *sessionState, before *lin
 	sources = sources[:min(len(sources), maxSources)]
 	for _, sub := range s.durableSubscriptions() {
 		s.makeRoom(sub, before.ConnectTime)
-		// A frozen part that no session state lists must be drained too.
-		for _, p := range s.subscriptions[sub.Filter].Parts {
-			isListed := slices.ContainsFunc(sources, func(x source) bool {
-				return x.Broker == live.Broker && x.ConnectTime == p.ConnectTime
-			})
-			if p.ConnectTime != livePart && !isListed {
-				sources = append(sources, source{Broker: live.Broker, ConnectTime: p.ConnectTime})
-			}
-		}
+		sources = s.withFrozenParts(sources, s.subscriptions[sub.Filter])
 	}
 	h.Sources = slices.Concat(sources, []source{live})
 	s.freeze()
 	for _, sub := range s.durableSubscriptions() {
 		s.durable(sub.Durable).Successor = nil
 	}
+}
+
+// withFrozenParts appends the frozen parts of a subscription that are not among the sources yet,
+// so that they are drained too.
+func (s *session) withFrozenParts(sources []source, sub *Subscription) []source {
+	for _, p := range sub.Parts {
+		isListed := slices.ContainsFunc(sources, func(x source) bool {
+			return x.Broker == s.t.rt.ID && x.ConnectTime == p.ConnectTime
+		})
+		if p.ConnectTime != livePart && !isListed {
+			sources = append(sources, source{Broker: s.t.rt.ID, ConnectTime: p.ConnectTime})
+		}
+	}
+	return sources
 }
 
 // replaceSubscriptions gives the session the subscriptions of a session state. If outdated is set,
