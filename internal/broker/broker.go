@@ -369,6 +369,9 @@ func (b *Broker) Usage() inspect.Usage { return b.inspector.Usage() }
 // TopicUses lists the topics that clients use; see inspect.Inspector.TopicUses.
 func (b *Broker) TopicUses() []inspect.TopicUse { return b.inspector.TopicUses() }
 
+// VirtualTopics names some rules for topics; see inspect.Inspector.VirtualTopics.
+func (b *Broker) VirtualTopics() []string { return b.inspector.VirtualTopics() }
+
 // RulesOf returns the settings that are in force for a destination, which need not exist.
 func (b *Broker) RulesOf(name message.Destination) inspect.Rules {
 	return b.inspector.RulesOf(name)

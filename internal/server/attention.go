@@ -88,6 +88,11 @@ func (mg *management) networkAttention(ctx context.Context,
 	defer cancel()
 	l := &locator{mg: mg, began: time.Now(), found: map[string]*operate.Location{}}
 	l.refineCauses(ctx, all.Findings)
+	for _, topic := range operate.TopicsWithoutRule(m) {
+		if f, isMissing := operate.MissingRule(topic, l.locate(ctx, topic).Cause); isMissing {
+			all.Add(f)
+		}
+	}
 	for _, topic := range operate.SuspectTopics(m) {
 		if c := l.locate(ctx, topic).Withheld; c != nil {
 			all.Add(operate.WithheldTopic(topic, c))

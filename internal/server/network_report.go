@@ -120,10 +120,12 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	var r survey.Report
 	var busiest []message.Destination
 	var topics []inspect.TopicUse
+	var virtualTopics []string
 	o, err := mg.overview(ctx, func(*inspect.Usage) {
 		all, _ := mg.b.core.Gauges()
 		r.Peers, busiest = mg.lostPeers(), busiestOf(all)
 		topics = mg.b.core.TopicUses()
+		virtualTopics = mg.b.core.VirtualTopics()
 	})
 	if err != nil {
 		return survey.Report{}, err
@@ -138,6 +140,8 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems),
 		Console: mg.b.consoleURL(), Deployment: s.Deployment, Machines: o.Machines,
 		Volatile: !s.Persistent,
+		VirtualTopics: slices.DeleteFunc(virtualTopics,
+			func(name string) bool { return len(name) > maxSharedText }),
 		Topics: slices.DeleteFunc(topics,
 			func(u inspect.TopicUse) bool { return len(u.Name) > maxSharedText })}
 	for i := range queues {

@@ -105,6 +105,15 @@ var standingFaults = []standingFault{
 	{"changed password", nil, changedPassword},
 	{"clean restarts", nil, cleanRestarts},
 	{"rejecting worker", nil, rejectingWorker},
+	{"misnamed consumer of a virtual topic", nil, misnamedConsumer},
+	{"misnamed producer of a virtual topic", nil, misnamedProducer},
+	{"topic and queue with one name", nil, wrongKind},
+	{"virtual topic without a queue", nil, virtualTopicWithoutQueue},
+	{"composite topic without a subscriber", nil, compositeWithoutSubscriber},
+	{"stopped service with selectorAware", nil, stoppedSelectorAwareService},
+	{"filters and quiet topics", nil, intendedFilters},
+	{"missing rule", nil, missingRule},
+	{"deleted backlog", nil, deletedBacklog},
 }
 
 func brokerFault(begin, end string) func(*plan) staged {

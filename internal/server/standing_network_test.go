@@ -23,6 +23,7 @@ type plannedBroker struct {
 	attributes string // of <broker>
 	policy     string // the <destinationPolicy>
 	elements   string // further children of <broker>
+	virtual    string // the children of <virtualDestinations>; "" for ActiveMQ's default
 	links      []plannedLink
 	password   string // of its network connectors; "" is "secret"
 }
@@ -44,10 +45,15 @@ func (b *plannedBroker) xml(name string) string {
 			` userName="bridge" password="%s" %s>%s</networkConnector>`, l.to, addresses, l.duplex,
 			cmp.Or(b.password, "secret"), l.attributes, l.lists)
 	}
+	elements := b.elements
+	if b.virtual != "" {
+		elements += "<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>" +
+			b.virtual + "</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>"
+	}
 	return fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="%s"`+
 		` dataDirectory="/data" %s>%s%s<networkConnectors>%s</networkConnectors><transportConnectors>`+
 		`<transportConnector uri="tcp://0.0.0.0:61616"/></transportConnectors></broker>`, name,
-		b.attributes, b.policy, b.elements, &connectors)
+		b.attributes, b.policy, elements, &connectors)
 }
 
 // flow is a producer and its consumer.

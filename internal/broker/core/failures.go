@@ -28,6 +28,10 @@ func (r *Runtime) failWith(e *event.Event) {
 	if e.Kind == event.MessageDropped && e.Reason.IsShortage() {
 		f.Summary = "messages were dropped for lack of room"
 	}
+	if e.Reason == message.OfflineTimeout && e.Count > 0 {
+		f.Source = e.Of
+		f.IsLoss = true
+	}
 	if e.Reason == message.Poisoned {
 		f.Successes = r.Counts.Dequeued
 		f.Excuse = failure.Occasional

@@ -406,7 +406,7 @@ func (s *Durable) countRecreation(newSelector string) {
 		text += fmt.Sprintf(" when its selector changed from %.100q to %.100q", old, newSelector)
 	}
 	s.Dest.r.rt.Fail(failure.Failure{Reason: message.Unsubscribed, Dest: s.Dest.Name,
-		Source: s.String(), IsOfSubject: true, Text: text,
+		Source: s.String(), IsOfSubject: true, IsLoss: true, Text: text,
 		Summary: "a backlog was deleted because its durable subscriber changed the selector or the topic",
 		Fix: "give all instances of the subscriber the same selector and topic, or give each version" +
 			" its own subscription name"})

@@ -223,12 +223,17 @@ func (r *Registry) copiesOf(m *message.Message, before store.DestID,
 	}
 	copies = r.virtual.table.Resolve(m, copies, func(c virtual.Target) bool {
 		isTooNew := c.By != nil && r.Find(c.To).ID >= before
-		return !isTooNew && fed.admits(c)
+		isAdmitted := !isTooNew && fed.admits(c)
+		fed.isRefused = fed.isRefused || (!isAdmitted && !r.Get(c.To).IsOrphanedCopy)
+		return isAdmitted
 	})
 	if len(copies) == 0 && !fed.skipped {
 		forwarder.dropUnmatched(m)
-	} else {
-		forwarder.fanOut.matched++
+		return nil
+	}
+	forwarder.fanOut.matched++
+	if !fed.skipped && !fed.isRefused {
+		forwarder.countIfUntaken(m, copies)
 	}
 	return copies
 }
@@ -249,7 +254,10 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 	switch reason := r.skipReason(c, m); reason {
 	case "":
 		return true
-	case message.SelectorNoMatch, message.NoConsumer:
+	case message.SelectorNoMatch:
+		r.Find(c.To).CountReason(reason, 1)
+		r.Find(c.To).countIfUnattended(m)
+	case message.NoConsumer:
 		r.Find(c.To).CountReason(reason, 1)
 	default:
 		r.Find(c.To).ReportDrops(reason, m.ID.String()+": the queue is full and its virtual topic"+

@@ -25,6 +25,8 @@ type feeding struct {
 	byQueue map[message.Destination]int  // index in fed
 	copied  map[message.Destination]bool // the targets on this broker; see copiedFrom
 	skipped bool                         // a target has got its copy on another broker
+	// isRefused means that a queue has got no copy, for a reason that is counted on that queue.
+	isRefused bool
 }
 
 func (r *Registry) newFeeding(m *message.Message) feeding {

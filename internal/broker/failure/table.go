@@ -40,6 +40,8 @@ type Failure struct {
 	IsExcused bool
 	// IsOfSubject means that the failure matters only if it repeats for the same Dest or Source.
 	IsOfSubject bool
+	// IsLoss means that confirmed messages were deleted, which matters even if it does not repeat.
+	IsLoss bool
 }
 
 // Occasional is the Excuse for what may happen to a small share of an application's messages.
@@ -65,7 +67,7 @@ func keyOf(f *Failure) key {
 		k.dest = f.Dest
 	case message.Returned, message.Uncommitted, message.Expired,
 		message.PendingLimit, message.NotScheduled, message.WrongTime, message.IDReused,
-		message.SelectorNoMatch:
+		message.SelectorNoMatch, message.NoTarget, message.QueueSkipped:
 		k.dest = f.Dest
 	}
 	return k

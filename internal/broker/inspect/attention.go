@@ -118,6 +118,8 @@ func (s *scan) count(v verdict) {
 		s.explained[failureAt{message.Expired, v.d.Name}] = true
 	case message.RedeliveryLoop:
 		s.explained[failureAt{message.Returned, v.d.Name}] = true
+	case message.SimilarName:
+		s.explained[failureAt{message.NoTarget, v.meant.Name}] = true
 	}
 	v.reason = s.classOf(v).Reason
 	s.out.Counts[s.classOf(v)]++

@@ -55,7 +55,7 @@ func (j *judge) severityOfSeries(s *failure.Series) Severity {
 		return Fine // the broker has discarded what it was meant to, such as a duplicate
 	case s.Reason == message.LoginUnavailable && j.isLastLogin(s):
 		return Critical // Nobody can log in, until a check succeeds again.
-	case s.Reason == message.IDReused:
+	case s.Reason == message.IDReused, s.IsLoss:
 		return Warning // even once, because the sender believes that its message has been delivered
 	case s.GoesOn(j.now) && !j.mayBeRoutine(s):
 		return Warning
@@ -77,7 +77,7 @@ func isTrivialOnce(s *failure.Series) bool {
 	switch s.Reason {
 	case message.CommandRefused, message.Disconnected, message.HandshakeFailed, message.AddressDenied,
 		message.Returned, message.TempGone, message.Uncommitted, message.NoConsumer,
-		message.SelectorNoMatch, message.BridgeDown, message.ConnectionLimit:
+		message.SelectorNoMatch, message.BridgeDown, message.ConnectionLimit, message.NoTarget:
 		return true
 	case message.Poisoned: // the dead letter queue has its own notice
 		return s.Client.Address != ""
@@ -205,8 +205,9 @@ func (j *judge) repeatingAt(name message.Destination) []*failure.Series {
 	if j.repeating == nil {
 		j.repeating = map[message.Destination][]*failure.Series{}
 		for _, s := range slices.Concat(j.Runtime.Failures.Recent(j.now)...) {
-			// A reused id does not explain why the destination's other messages wait.
-			if !s.SeveralDests && s.Reason != message.IDReused && j.severityOfSeries(s) == Warning {
+			// A reused id or a past deletion does not explain why the destination's other messages wait.
+			isAboutOthers := s.Reason == message.IDReused || s.IsLoss
+			if !s.SeveralDests && !isAboutOthers && j.severityOfSeries(s) == Warning {
 				j.repeating[s.Dest] = append(j.repeating[s.Dest], new(*s)) // a query outlasts an Add
 			}
 		}

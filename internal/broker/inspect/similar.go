@@ -138,6 +138,8 @@ func (in *Inspector) difference(consumed, sent *dest.Destination) string {
 	switch {
 	case a == b || a.IsTemp() || b.IsTemp() || a.IsAdvisory() || b.IsAdvisory():
 		return ""
+	case in.misnaming(a, sent) != "":
+		return in.misnaming(a, sent)
 	case isConsumerQueue && looseName(rest) == looseName(b.Name):
 		if sent.IsVirtual() && rest == b.Name && in.Dests.Virtual().Feeder(a) != nil {
 			return "" // the names are right, and the queue is newer than the messages
@@ -232,6 +234,9 @@ func (j *judge) meantInstead(d *dest.Destination) *dest.Destination {
 	used := d.Counts.Enqueued > 0 || hasMessages(d)
 	if used || d.Durable != nil || !d.HasSubscribers() || d.Name.IsAdvisory() {
 		return nil
+	}
+	if topic := j.missedVirtualTopic(d); topic != nil {
+		return topic
 	}
 	if j.unconsumed == nil {
 		j.unconsumed = j.indexUnconsumed()

@@ -52,6 +52,15 @@ func (in *Inspector) UseOfTopic(name message.Destination) TopicUse {
 	return use
 }
 
+// VirtualTopics lists the names and patterns of the first virtual topics and composite topics.
+func (in *Inspector) VirtualTopics() (names []string) {
+	all := in.Dests.Virtual().Topics()
+	for _, name := range all[:min(len(all), maxTopicUses)] {
+		names = append(names, name.String())
+	}
+	return names
+}
+
 // TopicUses lists the topics to which clients have published most recently, and the subscribed
 // topics that have been idle longest.
 func (in *Inspector) TopicUses() []TopicUse {

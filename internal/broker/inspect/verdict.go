@@ -53,9 +53,10 @@ type verdict struct {
 	reason   message.Reason
 	count    int64
 	d        *dest.Destination
-	entry    *queue.Entry     // the message that shows the fault, if any
-	by       queue.Subscriber // that holds or refuses it, if any
-	note     string           // see Finding.Note
+	entry    *queue.Entry      // the message that shows the fault, if any
+	by       queue.Subscriber  // that holds or refuses it, if any
+	meant    *dest.Destination // for SIMILAR_NAME, the destination that gets the messages
+	note     string            // see Finding.Note
 	describe func(*explainer, verdict) *ExplainRow
 }
 
@@ -457,6 +458,7 @@ func (j *judge) wrongName(d *dest.Destination) verdict {
 		return verdict{}
 	}
 	return verdict{severity: Warning, reason: message.SimilarName, count: unconsumedCount(other),
+		meant:    other,
 		describe: func(x *explainer, _ verdict) *ExplainRow { return x.addSimilarName(other) }}
 }
 

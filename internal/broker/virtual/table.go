@@ -73,6 +73,19 @@ func (t *Table) QueuePatterns() (patterns []string) {
 	return patterns
 }
 
+// Topics returns the names and patterns of the virtual topics and composite topics.
+func (t *Table) Topics() (all []message.Destination) {
+	for _, r := range t.topics {
+		all = append(all, topic(r.Name))
+	}
+	for _, c := range t.all {
+		if c.Name.Kind == message.Topic && !c.Name.IsAdvisory() {
+			all = append(all, c.Name.Split()...)
+		}
+	}
+	return all
+}
+
 // Remove unregisters a destination.
 func (t *Table) Remove(name message.Destination) {
 	for _, r := range t.topics {

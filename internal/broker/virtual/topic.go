@@ -57,6 +57,13 @@ func (r *topicRule) queuePattern(topic string) message.Destination {
 	return message.Destination{Kind: message.Queue, Name: r.Prefix + topic + r.Postfix}
 }
 
+// QueueFor returns the queue in which a rule collects the messages of a topic for a service.
+func QueueFor(r *policy.VirtualTopic, service, topic string) message.Destination {
+	prefix := strings.ReplaceAll(r.Prefix, "*", service)
+	return message.Destination{Kind: message.Queue,
+		Name: prefix + topic + strings.ReplaceAll(r.Postfix, "*", service)}
+}
+
 // topicOf returns the name of the topic that feeds a queue.
 func (r *topicRule) topicOf(queue message.Destination) (name string, ok bool) {
 	from, ok := r.source(queue)

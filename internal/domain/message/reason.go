@@ -124,6 +124,8 @@ const (
 	IDReused             Reason = "ID_REUSED"
 	WrongTime            Reason = "WRONG_TIME"
 	RuleMissing          Reason = "RULE_MISSING"
+	NoTarget             Reason = "NO_TARGET"
+	QueueSkipped         Reason = "QUEUE_SKIPPED"
 	AnswersDiffer        Reason = "ANSWERS_DIFFER"
 	ClientsUnknown       Reason = "CLIENTS_UNKNOWN"
 )

@@ -111,11 +111,21 @@ var consumerReasons = []ReasonText{
 	{TempGone, "a reply was refused because its temporary destination no longer exists",
 		"speed up the service that replies, or make the requesters wait longer and stay connected",
 		"The counters have these replies under `NO_CONSUMER`."},
+	{NoTarget, "a virtual or composite destination had no queue, subscriber or bridge for a message",
+		"let each service consume from its queue, and declare that queue in <destinations>",
+		"The persistent message was confirmed and dropped, as in ActiveMQ. Messages of MQTT clients are" +
+			" counted, but raise no finding, because their topics may all be virtual."},
+	{QueueSkipped, "the queue has missed messages of its virtual topic because it had no consumer",
+		"start the service; to keep its messages while it is away, add" +
+			" virtualSelectorCacheBrokerPlugin or remove selectorAware; if it is gone, delete the queue",
+		"The virtual topic has `selectorAware`, and no selector is cached for the queue. These" +
+			" persistent messages are also counted under `SELECTOR_NO_MATCH`."},
 	{SimilarName, "sent to a destination with a similar name",
 		"use the same destination in producers and consumers",
 		"This destination has a consumer and has had no message since the start, while the other one" +
 			" has messages and no consumer. The names differ in case, punctuation, a prefix or a typing" +
-			" error, or one is a queue and the other a topic."},
+			" error, or one is a queue and the other a topic. Or the other one is a virtual topic, and" +
+			" this one is not named like its queues."},
 	{Uncommitted, "part of a transaction that has not been committed", "make the producer commit",
 		"The messages are not in the destination yet, so its size does not include them. The" +
 			" transaction needs attention once it has sent nothing for 10 s, or is a minute old. A" +

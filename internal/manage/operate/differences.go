@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 )
 
@@ -94,6 +95,41 @@ func valuesOfSetting(brokers []Treated, setting string) (values []SettingValue) 
 	return values
 }
 
+// TopicsWithoutRule returns the topics of a map to which clients publish on a broker that has no
+// rule for them, although another broker has one.
+func TopicsWithoutRule(m *Map) []string {
+	var everywhere []string
+	for _, b := range m.Brokers {
+		if b.Report != nil {
+			everywhere = append(everywhere, firstOf(b.Report.VirtualTopics, maxWildcards)...)
+		}
+	}
+	everywhere = firstOf(slices.Compact(slices.Sorted(slices.Values(everywhere))), maxWildcards)
+	suspects := map[string]bool{}
+	for _, b := range m.Brokers {
+		for i := 0; b.Report != nil && i < len(b.Report.Topics); i++ {
+			u := &b.Report.Topics[i]
+			covers := func(rule string) bool { return policy.Matches(ParseListed(rule), ParseListed(u.Name)) }
+			own := firstOf(b.Report.VirtualTopics, maxWildcards)
+			if u.IsPublished() && !slices.ContainsFunc(own, covers) &&
+				slices.ContainsFunc(everywhere, covers) {
+				suspects[u.Name] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(suspects))
+}
+
+// MissingRule returns the warning about a topic whose cause is RULE_MISSING, if c is such a cause.
+func MissingRule(topic string, c *Cause) (f Finding, isMissing bool) {
+	if c == nil || c.Reason != string(message.RuleMissing) {
+		return Finding{}, false
+	}
+	f = WithheldTopic(topic, c)
+	f.Severity = manage.Warning
+	return f, true
+}
+
 // DiagnoseRules returns a cause if messages go missing or wait on a broker that lacks a virtual
 // destination of the other brokers. Otherwise it returns found, which is the cause so far, or nil.
 func DiagnoseRules(brokers []Treated, found *Cause) *Cause {
@@ -102,26 +138,33 @@ func DiagnoseRules(brokers []Treated, found *Cause) *Cause {
 	}
 	isGuess := found == nil || found.Reason == string(message.SimilarName)
 	for _, lacking := range brokers {
-		isUsed := lacking.Unfed != "" || lacking.Topic.IsPublished()
-		if !isGuess || !isUsed || lacking.Settings[VirtualTopicSetting] != NoRule {
+		if isUsed := lacking.Unfed != "" || lacking.Topic.IsPublished(); !isGuess || !isUsed {
 			continue
 		}
-		if having := missingItsMessages(brokers, lacking); having != "" {
-			c := ruleMissing(lacking.Broker, having, "<virtualTopic>",
-				"what is published there is copied to no queue")
-			c.Withheld = true
-			return c
+		for _, rule := range topicRules {
+			if having := missingItsMessages(brokers, lacking, rule.setting); having != "" {
+				c := ruleMissing(lacking.Broker, having, rule.element,
+					"what is published there is copied to no queue")
+				c.Withheld = true
+				return c
+			}
 		}
 	}
 	return found
 }
 
-// missingItsMessages returns a broker whose virtual topic would copy the messages that are
-// published on the lacking broker, if these reached any broker with that rule. Otherwise it
-// returns "".
-func missingItsMessages(brokers []Treated, lacking Treated) (having string) {
+// topicRules are the rules that copy the messages of a topic.
+var topicRules = []struct{ setting, element string }{
+	{VirtualTopicSetting, "<virtualTopic>"}, {CompositeSetting, "<compositeTopic>"}}
+
+// missingItsMessages returns a broker whose rule would copy the messages that are published on the
+// lacking broker, if these reached any broker with that rule. Otherwise it returns "".
+func missingItsMessages(brokers []Treated, lacking Treated, setting string) (having string) {
+	if lacking.Settings[setting] != NoRule {
+		return ""
+	}
 	for _, b := range brokers {
-		if b.Settings[VirtualTopicSetting] == NoRule {
+		if b.Settings[setting] == NoRule {
 			continue
 		}
 		switch isTopic := b.Topic != nil && lacking.Topic != nil; {

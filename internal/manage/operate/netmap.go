@@ -53,6 +53,8 @@ type MapReport struct {
 	Machines []Machine `json:"machines,omitempty"`
 	// Topics has some of the topics that its clients use.
 	Topics []inspect.TopicUse `json:"topics,omitempty"`
+	// VirtualTopics has the names and patterns of some of its virtual topics and composite topics.
+	VirtualTopics []string `json:"virtualTopics,omitempty"`
 	// Volatile means that the broker has no store.
 	Volatile bool `json:"volatile,omitempty"`
 }

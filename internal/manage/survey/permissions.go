@@ -141,6 +141,7 @@ func namesIn(r *Report) (names []string) {
 		for _, topic := range r.View.Report.Topics {
 			names = append(names, topic.Name)
 		}
+		names = append(names, r.View.Report.VirtualTopics...)
 		if a := r.View.Report.Attention; a != nil {
 			for i := range a.Findings {
 				f := &a.Findings[i]
@@ -201,6 +202,8 @@ func redactView(v *operate.View, permitted map[string]bool) {
 		}
 		m.Topics = slices.DeleteFunc(m.Topics,
 			func(u inspect.TopicUse) bool { return !permitted[u.Name] })
+		m.VirtualTopics = slices.DeleteFunc(m.VirtualTopics,
+			func(name string) bool { return !permitted[name] })
 		if m.Attention != nil {
 			redactFindings(m.Attention, permitted, v.Ends)
 		}

@@ -130,7 +130,9 @@ func (r *Result) Location(destination string) *operate.Location {
 		}
 	}
 	all := slices.Concat(l.Brokers, absent)
-	l.Backlog = operate.DiagnoseBacklog(all)
+	if l.Backlog = operate.DiagnoseBacklog(all); l.Backlog != nil {
+		l.Backlog = operate.DiagnoseRules(treated, l.Backlog)
+	}
 	l.Withheld = operate.DiagnoseTopic(all)
 	l.Differences = operate.Compare(treated)
 	l.Cause = operate.DiagnoseRules(treated, cmp.Or(operate.Diagnose(all), l.Withheld))
