@@ -279,6 +279,7 @@ func (b *Broker) connectParts() {
 		Transactions: b.transactions, Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing,
 		MessageGroups: hooks.MessageGroups(), Moves: b.mqtt})
 	b.Borrow = b.sharing.Borrow
+	b.Moved = b.subscribers
 	b.consumers.SetNetwork(b.demand)
 	b.network.SetAdvisories(b.advisories)
 	b.network.HandleFetches(b.ServeFetch)

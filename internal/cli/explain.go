@@ -121,6 +121,7 @@ func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*
 	}
 	for _, x := range found {
 		c.print(out, x)
+		c.printConsumers(out, l.consumers[x.Broker])
 	}
 	c.printRemote(out, name.String(), l)
 	if len(found) > 0 || err != nil || len(l.remote) > 0 && c.Message == "" || len(c.collected) > 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"hopwire/internal/base/plural"
@@ -30,6 +31,7 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 			return fetchAttention(ctx, a, c.Local)
 		})
 	all := operate.MergeAttention(answers)
+	addUsersAndHosts(ctx, brokers, all.Findings)
 	all.ByCause = operate.MergeByCause(all, len(brokers) > 1)
 	switch {
 	case c.JSON:
@@ -38,6 +40,35 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 		c.printAttention(out, all)
 	}
 	return errors.Join(err, missing)
+}
+
+// addUsersAndHosts completes the findings from which a peer has kept its users and hosts. It asks
+// that peer with the operator's login, as the console does. A finding stays if that fails.
+func addUsersAndHosts(ctx context.Context, brokers []*target.Broker, findings []operate.Finding) {
+	i := slices.IndexFunc(brokers, func(a *target.Broker) bool { return a.Err == nil && a.URL != "" })
+	if i < 0 {
+		return
+	}
+	ctx, cancel := target.ForAddition(ctx)
+	defer cancel()
+	own := map[string][]operate.Finding{}
+	for j := range findings {
+		f := &findings[j]
+		if _, isAsked := own[f.Broker]; f.Abridged && !isAsked {
+			own[f.Broker] = nil
+			if answer, err := brokers[i].AttentionAt(ctx, f.Broker); err == nil {
+				own[f.Broker] = answer.Findings
+			}
+		}
+		k := slices.IndexFunc(own[f.Broker], func(g operate.Finding) bool {
+			return g.Reason == f.Reason && g.Subject == f.Subject && g.Severity == f.Severity
+		})
+		if f.Abridged && k >= 0 {
+			f.Text = own[f.Broker][k].Text
+			f.Abridged = own[f.Broker][k].Abridged
+			own[f.Broker] = slices.Delete(own[f.Broker], k, k+1)
+		}
+	}
 }
 
 // fetchAttention also answers for a broker that waits to start.

@@ -29,7 +29,8 @@ type explained struct {
 // located is the state of a destination in the networks of the local brokers.
 type located struct {
 	causes      []*operate.Cause
-	remote      []operate.Whereabouts // on the brokers that the command has not asked itself
+	remote      []operate.Whereabouts         // on the brokers that the command has not asked itself
+	consumers   map[string][]operate.Consumer // of the brokers that it has asked, by their names
 	unanswered  []operate.Unanswered
 	differences []operate.Difference
 }
@@ -42,6 +43,7 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*target.Broker,
 	defer cancel()
 	local, covered := map[string]bool{}, map[string]bool{}
 	listed := map[operate.Unanswered]bool{}
+	l.consumers = map[string][]operate.Consumer{}
 	var order []*target.Broker
 	for _, x := range found {
 		order = append(order, brokers[slices.IndexFunc(brokers,
@@ -73,6 +75,8 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*target.Broker,
 		for _, w := range x.Brokers {
 			if !covered[w.Broker] && !local[w.Broker] {
 				l.remote = append(l.remote, w)
+			} else if len(x.Brokers) > 1 {
+				l.consumers[w.Broker] = w.Consumers
 			}
 			covered[w.Broker] = true
 		}
@@ -130,12 +134,7 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 			terminal.Fprintf(out, "broker %s  %s: %s, according to its advisories\n", w.Broker,
 				destination, plural.Of(w.ConsumerCount, "consumer"))
 		}
-		consumers, _ := firstFew(c.All, w.Consumers, maxListed)
-		for _, k := range consumers {
-			terminal.Fprintf(out, "  consumer %s%s%s\n", k.ID,
-				command.TextIf(k.ClientID != "", " of client "+k.ClientID),
-				explanation.DescribeConsumer(k.Address, k.Selector))
-		}
+		c.printConsumers(out, w.Consumers)
 	}
 	andMore(out, more, "broker", " with "+destination, "hopwire explain --all")
 	printUnanswered(out, l.unanswered)
@@ -149,6 +148,15 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 				c.collected[i].Cause = cause
 			}
 		}
+	}
+}
+
+func (c *explainCommand) printConsumers(out io.Writer, all []operate.Consumer) {
+	shown, _ := firstFew(c.All, all, maxListed)
+	for _, k := range shown {
+		terminal.Fprintf(out, "  consumer %s%s%s\n", k.ID,
+			command.TextIf(k.ClientID != "", " of client "+k.ClientID),
+			explanation.DescribeConsumer(k.Address, k.Selector))
 	}
 }
 

@@ -173,6 +173,9 @@ func deletedBacklog(p *plan) staged {
 		begin: subscribe + "\nrun 1s\nclose Audit\nsend " + at + " topic://za.bills n=7\nrun 2s",
 		end:   settling}
 	if p.rnd.IntN(2) == 0 {
+		if p.shape == "mesh" { // the subscription follows its subscriber
+			subscribe = strings.Replace(subscribe, at, pick(p.rnd, p.names), 1)
+		}
 		s.begin += "\n" + subscribe + " stays selector=(color='red')"
 		return s
 	}

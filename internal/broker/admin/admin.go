@@ -26,6 +26,8 @@ import (
 
 // Admin executes the commands for one broker.
 type Admin struct {
+	Moved MovedSubscribers // must be set before the first retry
+
 	rt      *core.Runtime
 	journal *journal.Journal
 	conns   *conn.Table

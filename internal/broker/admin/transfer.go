@@ -78,7 +78,8 @@ func (s *Scan) targetOf(m *message.Message) (_ *dest.Destination, ok bool) {
 	to := s.To
 	if s.Action == Retry {
 		to = RetryTarget(m)
-		if to.IsTopic() && s.subscriptionOf(m) != nil {
+		_, hasMoved := s.movedSubscriberOf(m)
+		if to.IsTopic() && ((hasMoved && s.DryRun) || s.subscriptionOf(m) != nil) {
 			return s.get(to), true
 		}
 		// Publishing to a topic again would also reach the subscribers that have had the message.
@@ -119,6 +120,9 @@ func (s *Scan) subscriptionOf(m *message.Message) *dest.Binding {
 		return nil
 	}
 	sub := s.a.dests.FindDurable(o.ClientID, o.Subscription)
+	if key, hasMoved := s.movedSubscriberOf(m); hasMoved {
+		sub = s.a.Moved.ForwarderFor(key)
+	}
 	if sub == nil || sub.Metadata.Peer != "" || sub.Frozen {
 		return nil
 	}

@@ -199,7 +199,11 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 	}
 	if s != nil && !s.Matches(info) {
 		s.report(message.Unsubscribed, "was recreated because its selector or destination changed")
-		s.countRecreation(info.Selector)
+		change := ""
+		if old := s.Dest.Record.Selector; old != info.Selector {
+			change = fmt.Sprintf(" when its selector changed from %.100q to %.100q", old, info.Selector)
+		}
+		s.CountRecreation(change)
 		s.delete()
 		if s.Dest.Name != info.Destination { // a bridge may get no advisory of the new one
 			r.Events.Unsubscribed.Notify(s)
@@ -395,16 +399,14 @@ func (s *Durable) report(reason message.Reason, why string) {
 		Of: s.String(), Text: text})
 }
 
-// countRecreation makes a finding of a backlog that is deleted because the subscriber has changed
-// its selector or its topic. That repeats if two versions of an application take turns.
-func (s *Durable) countRecreation(newSelector string) {
+// CountRecreation makes a finding of a backlog that is deleted because the subscriber has changed
+// its selector or its topic. That repeats if two versions of an application take turns. change
+// ends the sentence, and may be "".
+func (s *Durable) CountRecreation(change string) {
 	if s.Size() == 0 || s.Key.IsProxy() {
 		return
 	}
-	text := "durable subscription " + s.String() + " lost " + plural.Of(s.Size(), "message")
-	if old := s.Dest.Record.Selector; old != newSelector {
-		text += fmt.Sprintf(" when its selector changed from %.100q to %.100q", old, newSelector)
-	}
+	text := "durable subscription " + s.String() + " lost " + plural.Of(s.Size(), "message") + change
 	s.Dest.r.rt.Fail(failure.Failure{Reason: message.Unsubscribed, Dest: s.Dest.Name,
 		Source: s.String(), IsOfSubject: true, IsLoss: true, Text: text,
 		Summary: "a backlog was deleted because its durable subscriber changed the selector or the topic",

@@ -212,7 +212,7 @@ func (in *Inspector) indexUnconsumed() *nameIndex {
 		if d.Queue == nil && d.Counts.Enqueued > 0 && !d.Name.IsAdvisory() {
 			used = d.Traffic.In.Silence(now) < recentPublish
 		}
-		if !used || d.HasSubscribers() {
+		if !used || !mayBeMissed(d) {
 			continue
 		}
 		key := looseName(d.Name.Name)
@@ -263,7 +263,13 @@ func (j *judge) meantInstead(d *dest.Destination) *dest.Destination {
 
 // isUnconsumed reports whether a destination still belongs in a nameIndex.
 func isUnconsumed(d *dest.Destination) bool {
-	return !d.Gone && !d.HasSubscribers() && unconsumedCount(d) > 0
+	return !d.Gone && mayBeMissed(d) && unconsumedCount(d) > 0
+}
+
+// mayBeMissed reports whether an application may be waiting elsewhere for a destination's messages.
+// The subscribers of a virtual topic say nothing about the services that want its queues.
+func mayBeMissed(d *dest.Destination) bool {
+	return !d.HasSubscribers() || (d.Name.IsTopic() && d.IsVirtual())
 }
 
 // unconsumedCount returns the messages that wait in a queue, or that a topic has had.

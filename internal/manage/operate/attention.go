@@ -102,6 +102,8 @@ type Finding struct {
 	Stopped string `json:"stopped,omitempty"`
 	// LoginRefused means that the peer refuses the login of the bridge.
 	LoginRefused bool `json:"loginRefused,omitempty"`
+	// Expired is set if an expired certificate is the cause.
+	Expired *ExpiredCertificate `json:"expiredCertificate,omitempty"`
 	// DeniesConsumer means that a client may not consume from the destination.
 	DeniesConsumer bool `json:"deniesConsumer,omitempty"`
 	// Abridged means that Text lacks the users and hosts, which a broker does not tell its peers.

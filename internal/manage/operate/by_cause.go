@@ -40,6 +40,7 @@ type causeKey struct {
 	absent                              string
 	link                                [2]string
 	login                               string // the broker whose password differs
+	expiry                              string // the Date of a broker's ExpiredCertificate
 	part, subject, reason, subscription string
 	text                                string
 	nth                                 int // tells the findings of one broker apart
@@ -123,6 +124,9 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 	key = causeKey{part: f.Part, subject: f.Subject, reason: f.Reason, subscription: f.Subscription}
 	isAbandoned := func(x Finding) bool {
 		return x.Covers > 0 && x.Subject == f.Subject && x.Subscription == f.Subscription
+	}
+	if date := expiryBehind(f, a.Findings); date != "" {
+		return causeKey{expiry: date}, true
 	}
 	isOfLink := f.WaitsFor.For == ForPeer || (f.WaitsFor.For == ForBridge && f.Part == DestinationPart)
 	switch reason := message.Reason(f.Reason); {
@@ -229,6 +233,8 @@ func (g *causeGroup) merge() MergedFinding {
 		m.blameAbsent(g)
 		m.heedFarewell(g.ends)
 		return m
+	case g.key.expiry != "":
+		m.blameCertificate(g)
 	case g.key.login != "":
 		m.Brokers = []string{g.key.login}
 		m.Summary = "the logins of the bridges between " + g.key.login +

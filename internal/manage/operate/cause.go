@@ -149,6 +149,8 @@ func (d *diagnosis) cause() *Cause {
 	switch reason := message.Reason(d.row.Reason); {
 	case reason == message.NoConsumer && d.row.Who == "":
 		d.withoutSubscriber(c)
+	case d.isBehindStalledLink():
+		d.blameStalledLink(c)
 	case reason == message.InFlight && d.row.Address != "":
 		d.unacknowledged(c, summary)
 	case reason == message.ReplayOff && d.row.Remark != "":
@@ -408,6 +410,7 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 			" include it", d.othersLike(at, way)+1, at))
 		c.Fix = "if the consumer's broker is stopped, start it; otherwise add the destination to" +
 			" dynamicallyIncludedDestinations of the connector to that broker"
+	case d.blameSilentDemand(c):
 	case way != nil:
 		d.blameWay(c, at, way, "consumers")
 	case d.consumersAre() != "":

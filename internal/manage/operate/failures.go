@@ -41,6 +41,9 @@ func (v FailureView) finding(x *inspect.Failing) Finding {
 		f.Text = x.Sentence()
 		f.Details = x.Details
 	}
+	if x.Reason == message.HandshakeFailed {
+		f.Expired = expiredIn(x.Details)
+	}
 	if !x.Dest.IsZero() {
 		f.Part = DestinationPart
 		f.Subject = x.Dest.String()

@@ -144,6 +144,7 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		}
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
+		f.Expired = expiredIn(b.Error)
 		if b.State == bridge.Stopped.String() && !b.Accepted {
 			f.Stopped = b.Name
 		}

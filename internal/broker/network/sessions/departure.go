@@ -235,9 +235,12 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 		to, wanted := p.To[sub.Filter]
 		// The client has unsubscribed since. If it has subscribed again, that is a new subscription.
 		isReplaced := to.Definition != "" && to.Definition != definitionOf(sub)
-		if !wanted || isReplaced || sub.ConnectTime < p.Ended[sub.Filter] {
+		switch {
+		case isReplaced:
+			s.removeReplaced(sub)
+		case !wanted || sub.ConnectTime < p.Ended[sub.Filter]:
 			s.remove(sub)
-		} else if sub.ownsDurable() && to.ID != 0 && !d.handOver(sub, to) {
+		case sub.ownsDurable() && to.ID != 0 && !d.handOver(sub, to):
 			d.handoverFailed()
 			return
 		}

@@ -372,10 +372,7 @@ func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *sessi
 	s := t.byClientID[listings[0].ClientID]
 	isNew := s == nil
 	if isNew {
-		s = t.create(listings[0].ClientID)
-		s.header.Follows = follows
-		s.header.Created = t.rt.Wall()
-		s.header.LeftAt = t.rt.Wall()
+		s = t.createStandIn(listings[0].ClientID, follows)
 	}
 	var backlogs []backlog
 	for _, l := range listings {
@@ -384,6 +381,14 @@ func (t *table) standIn(listings []*listing, follows roaming.ConnectTime) *sessi
 	s.client.standIn(backlogs, isNew)
 	s.save()
 	s.copyKept(backlogs)
+	return s
+}
+
+func (t *table) createStandIn(clientID string, follows roaming.ConnectTime) *session {
+	s := t.create(clientID)
+	s.header.Follows = follows
+	s.header.Created = t.rt.Wall()
+	s.header.LeftAt = t.rt.Wall()
 	return s
 }
 

@@ -237,6 +237,15 @@ func (s *session) remove(sub *Subscription) {
 	s.deleteParts(sub)
 }
 
+// removeReplaced is remove for a subscription whose client has chosen another topic or selector.
+func (s *session) removeReplaced(sub *Subscription) {
+	all, _ := s.durablesOf(sub)
+	for _, d := range all {
+		d.CountRecreation("")
+	}
+	s.remove(sub)
+}
+
 // forget removes a subscription whose messages have been deleted. Its parts are deleted later,
 // because the caller may be iterating over the destinations.
 func (s *session) forget(sub *Subscription) {

@@ -256,7 +256,7 @@ func (s *subscriber) keepOnly(definition string, states ...*sessionState) (remov
 			// the neighbours delete the messages that are on their way.
 			s.forget(sub)
 		} else {
-			s.remove(sub)
+			s.removeReplaced(sub)
 			removed = true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
@@ -116,17 +117,23 @@ func (t *table) create(clientID string) *session {
 func (t *table) scheduleExpiry(s *session) {
 	loop.Stop(&s.expiry)
 	limit := time.Duration(s.header.Expiry) * time.Second
-	if t.cfg.OfflineTimeout > 0 {
-		limit = min(limit, t.cfg.OfflineTimeout)
+	isTimeout := t.cfg.OfflineTimeout > 0 && t.cfg.OfflineTimeout < limit
+	if isTimeout {
+		limit = t.cfg.OfflineTimeout
 	} else if s.header.Expiry == Never {
 		return
 	}
 	offline := time.Duration(max(0, t.rt.Wall()-s.header.OfflineSince)) * time.Millisecond
 	s.expiry = t.rt.After(max(0, limit-offline), func() {
-		if !t.rt.Stopping() {
-			s.announceEnd()
-			t.end(s)
+		if t.rt.Stopping() {
+			return
 		}
+		if isTimeout && !s.header.left() && !s.isEmpty() {
+			t.rt.Fail(failure.Failure{Reason: message.OfflineTimeout, Source: s.header.ClientID,
+				IsLoss: true, Text: "the session of " + s.client.label() + " still had messages"})
+		}
+		s.announceEnd()
+		t.end(s)
 	})
 }
 
