@@ -2,11 +2,14 @@ package server
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"strings"
 	"testing"
 
 	"hopwire/internal/manage/operate"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func interceptors(rules string) string {
@@ -103,5 +106,50 @@ func TestDifferencesNameTheSettingsAndBrokersAndRespectSharing(t *testing.T) {
 		" {timeStampingBrokerPlugin [{none [hub listed same]} {on, ttlCeiling 1s [other]}]}]"
 	if got := fmt.Sprint(l.Differences); got != want || l.Cause != nil {
 		t.Errorf("differences = %s, with the cause %+v; want %s and none", got, l.Cause, want)
+	}
+}
+
+// tap relays one connection to a broker, and records what that broker sends.
+func (m linked) tap() (url string, sent *wait.Output) {
+	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(m.t)
+	m.t.Cleanup(func() { _ = listener.Close() })
+	far := must.Get(net.Dial("tcp", strings.TrimPrefix(m.url(), "tcp://")))(m.t)
+	m.t.Cleanup(func() { _ = far.Close() })
+	sent = &wait.Output{}
+	go func() {
+		near, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		defer near.Close()
+		go func() { _, _ = io.Copy(far, near) }() // both copies end with the test
+		_, _ = io.Copy(io.MultiWriter(sent, near), far)
+	}()
+	return "tcp://" + listener.Addr().String(), sent
+}
+
+func TestALinkCarriesNoSecretAndWithoutSharingNoSetting(t *testing.T) {
+	t.Parallel()
+	const plugins = `<plugins><timeStampingBrokerPlugin ttlCeiling="1000"/>
+		<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>
+		<authenticationUser username="app" password="secret" groups="users"/>
+		</users></simpleAuthenticationPlugin></plugins>`
+	for _, shares := range []bool{true, false} {
+		asker := startLinked(t, "asker", "", Options{})
+		url, sent := startLinked(t, "peer", plugins+splitOrders, Options{NoSharing: !shares}).tap()
+		must.Get(asker.AddConnector(t.Context(),
+			`<networkConnector duplex="true" uri="static:(`+url+`)"/>`))(t)
+		answer := "it was started with --no-sharing"
+		if shares {
+			answer = "ttlCeiling 1s"
+		}
+		asker.consume("orders")
+		asker.shows(answer, asker.locate("orders"))
+		for text, want := range map[string]bool{"ttlCeiling": shares, "queue://audit": shares,
+			"secret": false, "card =": false} {
+			if got := strings.Contains(sent.String(), text); got != want {
+				t.Errorf("with sharing %v, %q has crossed the link: %v", shares, text, got)
+			}
+		}
 	}
 }
