@@ -62,7 +62,8 @@ func (h *host) waitsForMaster() bool {
 func (h *host) notLinkedAgain(all []*host) string {
 	serving := h
 	if h.waitsForMaster() {
-		// If this host was the master, the host that has taken over must have its links.
+		// A master comes back from its restart as a slave, and a slave runs no bridge. So the links
+		// that it had are expected at the new master of its store.
 		i := slices.IndexFunc(all, func(other *host) bool {
 			return other.status != nil && !other.waitsForMaster() && other.sharesStoreWith(h)
 		})

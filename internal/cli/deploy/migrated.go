@@ -62,8 +62,9 @@ func (d *deployment) readUnit(ctx context.Context, h *host) error {
 		return errNoShell(h.name)
 	case r.has("activemq"):
 		// While Hopwire restarts, ActiveMQ would take the store, and deliver old messages again.
+		unit, state, _ := strings.Cut(r.text("activemq"), " ")
 		return refuseHost(h.name, "ActiveMQ's service %s; finish the migration there with sudo systemctl"+
-			" disable --now activemq", r.text("activemq"))
+			" disable --now %s", state, unit)
 	case r.text("unit") == "":
 		return refuseHost(h.name, "there is no service hopwire; set it up as docs/start/migrating.md"+
 			" shows")
@@ -273,11 +274,33 @@ func (h *host) consolePortWith(f files) string {
 	return port
 }
 
-// noteCheck reads the result of check_service. Only the host knows how its env file, its links and
-// its own name decide where the store is.
+// refuseMovedStore fails if the broker would start without its messages. It reads the result of
+// check_service, because only the host knows how its env file, its links and its own name decide
+// where the store is.
+func (h *host) refuseMovedStore(r reports) error {
+	b := h.config.Broker()
+	p := &b.Persistence
+	// Such a broker has left a store behind, or KahaDB's files, whenever it has run.
+	keepsFiles := !p.Memory && p.Database == nil && p.Replication == nil &&
+		!b.DeleteAllMessagesOnStartup
+	switch {
+	case h.status != nil && h.status.DataFolder != "":
+		if r.text("store") != h.status.DataFolder {
+			return h.refuseOtherStore("without the messages in " + h.status.DataFolder)
+		}
+	case !h.isRunning() && !h.start: // the operator moves the store, and starts the broker
+	case h.changesStore():
+		return h.refuseOtherStore("without its messages")
+	case keepsFiles && strings.HasPrefix(r.text("messages"), "starts empty"):
+		return h.refuseOtherStore("because it finds none in " + r.text("store"))
+	}
+	return nil
+}
+
+// noteCheck reads the result of check_service.
 func (h *host) noteCheck(r reports) error {
-	if s := h.status; s != nil && s.DataFolder != "" && r.text("store") != s.DataFolder {
-		return h.mustStop("would get another store, without the messages in " + s.DataFolder)
+	if err := h.refuseMovedStore(r); err != nil {
+		return err
 	}
 	port := h.consolePortWith(h.wanted)
 	if port == "" || !strings.Contains(r.text("consoles"), ":"+port+"/") {

@@ -6,21 +6,33 @@ deploy_stage=/var/lib/hopwire-deploy/stage
 # The copy of the directory that a check sees.
 view=/var/lib/hopwire-deploy/view
 
+# activemq_instances prints the units that were made from the template activemq@.service. systemd
+# need not have loaded a stopped one, so the links that enable such units count too.
+activemq_instances() {
+  systemctl list-units --plain --no-legend 'activemq@*' 2>/dev/null | cut -d' ' -f1
+  find /etc/systemd/system /run/systemd/system -mindepth 2 -name 'activemq@?*.service' \
+    -printf '%f\n' 2>/dev/null
+}
+
 report_unit() {
   systemctl cat hopwire 2>/dev/null | report unit
   if systemctl show --property NeedDaemonReload hopwire | grep -q =yes; then
     echo | report unit-edited
   fi
-  if systemctl is-active --quiet activemq 'activemq@*' 2>/dev/null; then
-    echo runs | report activemq
-  elif systemctl is-enabled activemq 2>/dev/null | grep -q '^enabled'; then
-    echo is enabled | report activemq
-  fi
+  for unit in activemq $(activemq_instances); do
+    if systemctl is-active "$unit" 2>/dev/null | grep -qx 'active\|activating\|reloading'; then
+      echo "$unit runs" | report activemq
+    elif systemctl is-enabled "$unit" 2>/dev/null | grep -q '^enabled'; then
+      echo "$unit is enabled" | report activemq
+    fi
+  done
   if [ -f $etc/environment ]; then sha256sum <$etc/environment | cut -c-64 | report environment; fi
 }
 
 # use_service USER GROUP OTHER-GROUP...: GROUP may be empty.
 use_service() {
+  command -v setpriv >/dev/null ||
+    fail "it lacks the program setpriv, which acts as the service's user; install util-linux"
   service_uid=$(id -u -- "$1")
   service_gid=$(id -g -- "$1")
   groups=$(id -G -- "$1")
@@ -108,25 +120,50 @@ receive_file() {
   base64 -d >"$staged"
 }
 
+# fill_view REMOVED-NAME...: copies the directory as it will be after the deployment. Root adds the
+# staged files first, and writes nothing into the copy once the service's user has it.
+fill_view() (
+  directory=$(pwd -P)
+  staged=$(ls $deploy_stage | grep -vx environment || true)
+  mkdir $view
+  cd $view
+  for name in $staged; do cp -p "$deploy_stage/$name" .; done
+  left_out=
+  for name in $staged "$@"; do [ "$name" = environment ] || left_out="$left_out ! -name $name"; done
+  chown "$service_uid" .
+  # The check has no use for a file that the service's user cannot read.
+  problems=$(LC_ALL=C $as_service find "$directory" -mindepth 1 -maxdepth 1 $left_out \
+    -exec cp -a -t . {} + 2>&1 | grep -v 'Permission denied$' || true)
+  [ -z "$problems" ] ||
+    fail_check "cannot copy $directory for the check: $(echo "$problems" | head -n 1)"
+)
+
+# in_view COMMAND...: runs a command that sees the copy in place of the directory.
+in_view() {
+  unshare --mount sh -ec 'mount --bind "$1" "$2"; shift 2; exec "$@"' sh $view "$(pwd -P)" "$@"
+}
+
+fail_check() {
+  rm -rf $view $deploy_stage
+  fail "$@"
+}
+
 # check_service REMOVED-NAME...: its input is a script that runs the program "$1" as the service
 # would. That script alone sees the new files in place of the old, so every path means what it will.
 check_service() {
-  cp -a . $view
-  for name in $(ls $deploy_stage | grep -vx environment); do
-    cp -pT --remove-destination "$deploy_stage/$name" "$view/$name"
-  done
-  for name; do [ "$name" = environment ] || rm -f "$view/$name"; done
+  fill_view "$@"
+  chown --reference=. $view
+  chmod --reference=. $view
   [ -z "${tree:-}" ] || chmod 755 "$tree" "$tree/usr" "$tree/usr/bin"
-  checked=yes
-  output=$(base64 -d | unshare --mount sh -ec 'mount --bind "$1" "$2"; shift 2; exec "$@"' sh \
-    $view "$(pwd -P)" $as_service env -i "PATH=$PATH" sh -es "$(command -v "$program")" 2>&1) ||
-    checked=
-  rm -rf $view
-  [ -n "$checked" ] || {
-    rm -r $deploy_stage
-    fail "$("$program" version | cut -d' ' -f1,2) refuses the files:" \
+  output=$(in_view true 2>&1) ||
+    fail_check "the files cannot be checked without a mount namespace ($output); manage this host" \
+      "by hand, and leave it out with --skip"
+  output=$(base64 -d |
+    in_view $as_service env -i "PATH=$PATH" sh -es "$(command -v "$program")" 2>&1) ||
+    fail_check "$("$program" version | cut -d' ' -f1,2) refuses the files:" \
       "$(echo "$output" | grep -v '^warning: some of the service' | tail -n 5)"
-  }
+  rm -rf $view
+  echo "$output" | sed -n 's/^  messages  the broker //p' | report messages
   echo "$output" | sed -n 's/^  store  *//p' | report store
   echo "$output" | sed -n 's/^  console  *//p' | report consoles
 }

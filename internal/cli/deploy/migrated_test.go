@@ -6,7 +6,10 @@ import (
 	"testing"
 
 	"hopwire/internal/cli/service"
+	"hopwire/internal/config"
+	"hopwire/internal/manage"
 	"hopwire/internal/setup/configcheck"
+	"hopwire/test/kit/must"
 )
 
 func TestAServiceThatDeployCannotServeIsRefused(t *testing.T) {
@@ -44,6 +47,45 @@ func TestADirectoryThatDeployCannotServeIsRefused(t *testing.T) {
 		err := h.noteDirectory(reports{"directory": []byte("/opt/amq"), c.key: []byte(c.value)})
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("with %s %s: %v, want %q", c.key, c.value, err, c.want)
+		}
+	}
+}
+
+func TestABrokerThatWouldStartWithoutItsStoreIsRefused(t *testing.T) {
+	load := func(attributes string) *config.Config {
+		read := func(string) ([]byte, error) {
+			return []byte(`<broker xmlns="http://activemq.apache.org/schema/core" ` + attributes +
+				`/>`), nil
+		}
+		return must.Get(config.Load("/amq/activemq.xml", config.Options{ReadFile: read}))(t)
+	}
+	here, there := load(`dataDirectory="/a"`), load(`dataDirectory="/b"`)
+	inMemory := load(`persistent="false"`)
+	running := host{pid: "7", status: &status{Status: manage.Status{DataFolder: "/a"}}}
+	stopped := host{pid: "0", start: true}
+	staysStopped := host{pid: "0"}
+	const opens, empty = "opens its existing store", "starts empty: there is no store"
+	for name, c := range map[string]struct {
+		host                  host
+		old, now              *config.Config
+		store, messages, want string
+	}{
+		"it keeps its store":     {running, here, here, "/a", opens, ""},
+		"its unit moves it":      {running, here, here, "/b", opens, "without the messages in /a"},
+		"it starts again":        {stopped, here, here, "/a", opens, ""},
+		"it finds another store": {stopped, here, there, "/b", opens, "without its messages"},
+		"it finds no store":      {stopped, here, here, "/b", empty, "finds none in /b"},
+		"it does not answer":     {host{pid: "7"}, here, here, "/b", empty, "finds none in /b"},
+		"it has never had one":   {stopped, inMemory, inMemory, "none", empty, ""},
+		"the operator starts it": {staysStopped, here, there, "/b", empty, ""},
+	} {
+		h := c.host
+		h.migrated = &layout{}
+		h.oldConfig = c.old
+		h.config = c.now
+		err := h.refuseMovedStore(reports{"store": []byte(c.store), "messages": []byte(c.messages)})
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
 }

@@ -93,7 +93,7 @@ func (h *host) planChangeFrom(old *config.Config) error {
 	before := old.Broker().Persistence
 	after := h.config.Broker().Persistence
 	if h.changesStore() {
-		return h.mustStop("would get another store, without its messages")
+		return h.refuseOtherStore("without its messages")
 	}
 	if before.Replication != nil && before.Replication.Token != after.Replication.Token {
 		return h.mustStop("has another securityToken, which can only change while no member runs")
@@ -127,6 +127,15 @@ func (h *host) changesStore() bool {
 		return !before.Database.SameStore(after.Database)
 	}
 	return !sameKind || before.Directory != after.Directory
+}
+
+func (h *host) refuseOtherStore(detail string) error {
+	why := "would get another store, " + detail
+	if h.migrated == nil {
+		return h.mustStop(why)
+	}
+	return fmt.Errorf("no host was changed: the broker on %s %s; if that is intended, stop its"+
+		" service, deploy with --no-start, and then start the service yourself", h.name, why)
 }
 
 func (h *host) mustStop(why string) error {

@@ -66,7 +66,7 @@ stop_activemq() {
 case "$*" in
 "cat hopwire") unit_text ;;
 "show --property NeedDaemonReload hopwire") echo NeedDaemonReload=no ;;
-"is-active --quiet activemq activemq@*") [ -f /run/activemq.pid ] ;;
+"is-active activemq") if [ -f /run/activemq.pid ]; then echo active; else echo inactive; fi ;;
 "is-enabled activemq") cat /etc/activemq.enabled ;;
 "enable activemq") echo enabled >/etc/activemq.enabled ;;
 "enable --now activemq") echo enabled >/etc/activemq.enabled; start_activemq ;;
