@@ -229,8 +229,8 @@ func markOrphan(f *inspect.Finding, orphans []bridge.Orphan) {
 			f.Row.Remedy = "run " + command + " to forward its messages"
 			if o.PeerIsRemoved { // no bridge leads to that peer any more
 				command = "hopwire remove-durable " + clientID + " " + name
-				f.Row.Remedy = "if its subscribers are gone, run " + command + "; otherwise run " + adopt +
-					" --peer BROKER with their broker's name"
+				f.Row.Remedy = "if its subscribers are gone, run " + command + ", which deletes its" +
+					" messages; otherwise run " + adopt + " --peer BROKER with their broker's name"
 			}
 			f.Row.Commands = []string{command}
 		}
