@@ -145,6 +145,9 @@ func (e estate) refuseAMovedStore() {
 		ssh mq1 sudo tee /etc/systemd/system/hopwire.service.d/z.conf
 		! hopwire deploy --restart prod`,
 		"the broker on mq1 would get another store, without the messages in /opt/activemq/data/kahadb")
+	e.prints("ssh mq1 sudo systemctl stop hopwire; ! hopwire deploy prod",
+		"the broker on mq1 would get another store, because it finds none in /opt/activemq/data/data/")
+	// The next deployment starts the broker.
 	e.shell("ssh mq1 sudo rm /etc/systemd/system/hopwire.service.d/z.conf")
 }
 
@@ -165,15 +168,13 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 		url := asApp + " --brokerUrl tcp://" + host + ":61616"
 		e.shell("hopwire send ledger from-" + host + url + "; hopwire send old x" + url)
 	}
-	const flags = "--only queue tcp://mq1:61616 tcp://mq2:61616 tcp://mq3:61616" + asApp
-	// When ActiveMQ stops, it may repeat a message without the redelivered flag. So the run that
-	// includes the migration must show no lost and no stuck message, and a second run must pass.
-	finishWhole := e.startVerifyFor(`\ntotal +[1-9]\d* +0 +0 `, "", flags)
+	// The files have persistJMSRedelivered. Without it, ActiveMQ forgets at its stop which messages it
+	// has dispatched, so one that was not yet acknowledged comes again without the redelivered flag.
+	finish := e.startVerify("", "--only queue tcp://mq1:61616 tcp://mq2:61616 tcp://mq3:61616"+asApp)
 	for _, host := range estateHosts {
 		e.migrate(host, newPackage)
 	}
 	e.awaitMesh()
-	finish := e.startVerify("", flags)
 
 	digests := "for host in mq1 mq2 mq3; do ssh $host sudo sh -c " +
 		`"'cat /opt/activemq/conf/activemq.xml /etc/activemq/instances-enabled/*/*.xml'"
@@ -193,7 +194,6 @@ func TestATeamMigratesThreeBrokersAndManagesThemWithSevenCommands(t *testing.T) 
 		e.prints(command.line, command.prints)
 	}
 	finish()
-	finishWhole()
 	for _, host := range estateHosts {
 		e.shell("ssh " + host + ` 'sudo grep -qz ^HOPWIRE_CLIENTS=any-broker$ \
 			/proc/$(cat /run/hopwire.pid)/environ'`)

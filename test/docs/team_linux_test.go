@@ -43,11 +43,6 @@ func (o *operator) workAsATeam() {
 // startVerify runs hopwire verify at a low rate. finish ends it, and fails the test unless it
 // passes.
 func (o *operator) startVerify(environment, flags string) (finish func()) {
-	return o.startVerifyFor("\nPASSED", environment, flags)
-}
-
-// startVerifyFor is startVerify for a report that must match a pattern.
-func (o *operator) startVerifyFor(pattern, environment, flags string) (finish func()) {
 	var output wait.Output
 	cmd := exec.Command("bash", "-ec", environment+"exec hopwire verify --duration 1h --rate 2 "+
 		flags)
@@ -62,7 +57,7 @@ func (o *operator) startVerifyFor(pattern, environment, flags string) (finish fu
 		wait.For(o.t, maxWait, "hopwire verify to end", func() (string, bool) {
 			return output.String(), !process.Running()
 		})
-		if !regexp.MustCompile(pattern).MatchString(output.String()) {
+		if !strings.Contains(output.String(), "\nPASSED") {
 			o.t.Fatalf("hopwire verify has not passed:\n%s", output.String())
 		}
 	}

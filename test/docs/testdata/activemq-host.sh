@@ -47,7 +47,7 @@ cat >activemq.xml <<END
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="broker-$(hostname)" useJmx="false"
       dataDirectory="\${activemq.base}/data">
     <destinationPolicy><policyMap><policyEntries>
-      <policyEntry queue=">" enableAudit="false">
+      <policyEntry queue=">" enableAudit="false" persistJMSRedelivered="true">
         <networkBridgeFilterFactory>
           <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
         </networkBridgeFilterFactory>
