@@ -7,7 +7,6 @@ import (
 
 	"hopwire/internal/cli/service"
 	"hopwire/internal/config"
-	"hopwire/internal/manage"
 	"hopwire/internal/setup/configcheck"
 	"hopwire/test/kit/must"
 )
@@ -61,7 +60,7 @@ func TestABrokerThatWouldStartWithoutItsStoreIsRefused(t *testing.T) {
 	}
 	here, there := load(`dataDirectory="/a"`), load(`dataDirectory="/b"`)
 	inMemory := load(`persistent="false"`)
-	running := host{pid: "7", status: &status{Status: manage.Status{DataFolder: "/a"}}}
+	running := host{pid: "7", status: &status{DataFolder: "/a"}}
 	stopped := host{pid: "0", start: true}
 	staysStopped := host{pid: "0"}
 	const opens, empty = "opens its existing store", "starts empty: there is no store"
