@@ -144,7 +144,7 @@ func (n *subscription) attachNetworkDurable() error {
 		return s.CheckFree()
 	case s.Dest.Name != info.Destination:
 		return message.Errorf(message.IllegalState, "the bridge needs durable subscription %s, which"+
-			" exists for %s; delete it with hopwire remove-durable", s, s.Dest.Name)
+			" exists for %s; hopwire remove-durable deletes it with its messages", s, s.Dest.Name)
 	}
 	s.SetMetadata(terms)
 	s.SetPermissions(n.perms)
