@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
 	"hopwire/internal/cli/target"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 )
 
@@ -55,10 +57,7 @@ func addUsersAndHosts(ctx context.Context, brokers []*target.Broker, findings []
 	for j := range findings {
 		f := &findings[j]
 		if _, isAsked := own[f.Broker]; f.Abridged && !isAsked {
-			own[f.Broker] = nil
-			if answer, err := brokers[i].AttentionAt(ctx, f.Broker); err == nil {
-				own[f.Broker] = answer.Findings
-			}
+			own[f.Broker] = findingsAt(ctx, brokers[i], f.Broker)
 		}
 		k := slices.IndexFunc(own[f.Broker], func(g operate.Finding) bool {
 			return g.Reason == f.Reason && g.Subject == f.Subject && g.Severity == f.Severity
@@ -69,6 +68,16 @@ func addUsersAndHosts(ctx context.Context, brokers []*target.Broker, findings []
 			own[f.Broker] = slices.Delete(own[f.Broker], k, k+1)
 		}
 	}
+}
+
+// findingsAt asks a broker through another one, and returns nil if that fails.
+func findingsAt(ctx context.Context, through *target.Broker, broker string) []operate.Finding {
+	answer, err := allbrokers.Get[operate.NetworkAttention](ctx, through,
+		"/at/"+url.PathEscape(broker)+"/attention", url.Values{"local": {"true"}})
+	if err != nil {
+		return nil
+	}
+	return answer.Findings
 }
 
 // fetchAttention also answers for a broker that waits to start.

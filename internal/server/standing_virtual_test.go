@@ -128,7 +128,8 @@ func stoppedSelectorAwareService(p *plan) staged {
 // None of these workloads is a fault, although their messages reach nobody.
 func intendedFilters(p *plan) staged {
 	from, to := p.ends()
-	p.setVirtual(selectorAware, p.names...)
+	p.setVirtual(pick(p.rnd, []string{selectorAware, strings.Replace(selectorAware,
+		`"VirtualTopic.>"`, `">"`, 1)}), p.names...)
 	sub := func(name, options string) string {
 		return fmt.Sprintf("sub %s %s stays %s\n", to, name, options)
 	}
@@ -136,6 +137,8 @@ func intendedFilters(p *plan) staged {
 	return staged{begin: pick(p.rnd, []string{
 		publishing(from, "topic://za.bills"),
 		publishing(from, ordersTopic) + " volatile",
+		sub("topic://za.bills as Audit", "") + sub("queue://za.bills as Idle", "") +
+			publishing(from, "topic://za.bills"),
 		sub(billingQueue+" as Billing", red) + publishing(from, ordersTopic),
 		sub(ordersTopic+" as Dashboard", red) + publishing(from, ordersTopic),
 		sub(billingQueue+" as Billing", "") + sub("DLQ."+billingQueue+" as Repair", "") +

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // A virtual destination confirms a persistent message even if nobody gets a copy, as in ActiveMQ.
@@ -28,20 +29,26 @@ func (d *Destination) countIfUntaken(m *message.Message, copies []virtual.Target
 		return
 	}
 	d.CountReason(message.NoTarget, 1)
-	// With mqtt-virtual-topic-subscriptions, each ordinary MQTT topic is a virtual topic.
-	if _, isOfMQTT := m.Property(mqttProperty); isOfMQTT {
-		return
+	rule := d.r.virtual.table.TopicRuleOf(d.Name)
+	switch {
+	case rule == nil:
+		d.r.rt.Fail(failure.Failure{Reason: message.NoTarget, Dest: d.Name, IsOfSubject: true,
+			Summary: "messages were dropped because no forwardTo destination has a subscriber",
+			Fix:     "start a subscriber, or forward to a queue, which keeps the messages"})
+	case !mayBeOrdinary(rule, m):
+		queue := virtual.QueueFor(rule, "SERVICE", d.Name.Name)
+		d.r.rt.Fail(failure.Failure{Reason: message.NoTarget, Dest: d.Name, IsOfSubject: true,
+			Summary: "messages were dropped because the virtual topic has no queue and no subscriber",
+			Fix: "let each service consume from its queue, " + queue.Name + "; declare that queue in" +
+				" <destinations>, so that it collects messages before the service starts"})
 	}
-	f := failure.Failure{Reason: message.NoTarget, Dest: d.Name, IsOfSubject: true,
-		Summary: "messages were dropped because no target of the composite destination has a subscriber",
-		Fix:     "start a subscriber, or forward to a queue, which keeps the messages"}
-	if rules, _ := d.r.virtual.table.RulesOf(d.Name); len(rules.Topics) > 0 {
-		f.Summary = "messages were dropped because the virtual topic has no queue and no subscriber"
-		f.Fix = "let each service consume from its queue, " +
-			virtual.QueueFor(&rules.Topics[0], "SERVICE", d.Name.Name).Name + "; declare that queue in" +
-			" <destinations>, so that it collects messages before the service starts"
-	}
-	d.r.rt.Fail(f)
+}
+
+// mayBeOrdinary reports whether a message's sender may take its virtual topic for an ordinary one.
+// A rule can make all topics virtual, and mqtt-virtual-topic-subscriptions does so for MQTT.
+func mayBeOrdinary(rule *policy.VirtualTopic, m *message.Message) bool {
+	_, isOfMQTT := m.Property(mqttProperty)
+	return isOfMQTT || rule.Name == ">"
 }
 
 // countIfUnattended counts a persistent message that selectorAware keeps from a queue, unless the

@@ -148,7 +148,7 @@ func (in *Inspector) difference(consumed, sent *dest.Destination) string {
 			" Consumer.APPLICATION.VirtualTopic.NAME"
 	case isConsumerQueue && sent.IsVirtual() && isTypo(rest, b.Name):
 		return "the name of the virtual topic is spelled differently"
-	case feeds:
+	case feeds, sent.IsVirtual() && sent.HasSubscribers():
 		return "" // its messages have somewhere to go
 	case a.Name == b.Name:
 		return "a queue and a topic are different destinations"

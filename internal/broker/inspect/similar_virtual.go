@@ -32,11 +32,10 @@ func (j *judge) missedVirtualTopic(d *dest.Destination) *dest.Destination {
 // right, or does not look like an attempt at such a name.
 func (in *Inspector) misnaming(name message.Destination, topic *dest.Destination) string {
 	table := in.Dests.Virtual()
-	rules, _ := table.RulesOf(topic.Name)
-	if len(rules.Topics) == 0 || !topic.Name.IsTopic() || table.Feeder(name) != nil {
+	rule := table.TopicRuleOf(topic.Name)
+	if rule == nil || table.Feeder(name) != nil {
 		return ""
 	}
-	rule := &rules.Topics[0]
 	service, isAttempt := serviceIn(name.Name, topic.Name.Name, rule)
 	right := virtual.QueueFor(rule, cmp.Or(service, "SERVICE"), topic.Name.Name)
 	// A service that reads its queue may have further ones, for example for retries.

@@ -13,6 +13,8 @@ import (
 type TopicUse struct {
 	Name          string `json:"name"` // a wildcard if a subscriber uses one
 	HasSubscriber bool   `json:"hasSubscriber,omitempty"`
+	// IsUnheard means that no subscriber and no bridge takes the topic's messages on this broker.
+	IsUnheard bool `json:"unheard,omitempty"`
 	// Published counts the messages of this broker's clients, and Received those of its peers.
 	Published int64   `json:"published,omitempty"`
 	Received  int64   `json:"received,omitempty"`
@@ -44,6 +46,7 @@ func (in *Inspector) UseOfTopic(name message.Destination) TopicUse {
 	if d := in.Dests.Find(name); d != nil {
 		now := in.Runtime.Mono()
 		use.HasSubscriber = use.HasSubscriber || len(d.Consumers) > 0
+		use.IsUnheard = d.Unsubscribed()
 		use.Published = d.Counts.Enqueued - d.Counts.Received
 		use.Received = d.Counts.Received
 		use.PerSecond = d.Traffic.In.ArrivalRate(now)

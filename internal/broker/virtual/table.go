@@ -108,8 +108,16 @@ func (t *Table) Forwards(name message.Destination) bool {
 }
 
 // IsVirtualTopic reports whether a rule copies the messages of a topic to consumer queues.
-func (t *Table) IsVirtualTopic(name message.Destination) bool {
-	return slices.ContainsFunc(t.topics, func(r *topicRule) bool { return r.covers(name) })
+func (t *Table) IsVirtualTopic(name message.Destination) bool { return t.TopicRuleOf(name) != nil }
+
+// TopicRuleOf returns the first rule that makes a topic virtual, or nil.
+func (t *Table) TopicRuleOf(name message.Destination) *policy.VirtualTopic {
+	for _, r := range t.topics {
+		if r.covers(name) {
+			return &r.VirtualTopic
+		}
+	}
+	return nil
 }
 
 // ForwardsAdvisories reports whether any composite forwards an advisory topic.

@@ -29,13 +29,6 @@ func (c *Client) Attention(ctx context.Context, q operate.AttentionQuery,
 	return get[operate.NetworkAttention](ctx, c, queryTimeout, "/attention?"+query, tooBusy)
 }
 
-// AttentionAt asks another broker of the network for its own findings, with the client's login.
-func (c *Client) AttentionAt(ctx context.Context, broker string,
-) (*operate.NetworkAttention, error) {
-	path := "/at/" + url.PathEscape(broker) + "/attention?local=true"
-	return get[operate.NetworkAttention](ctx, c, queryTimeout, path, tooBusy)
-}
-
 // peerTimeoutKey carries operate.PeerTimeout in milliseconds.
 const peerTimeoutKey = "peerTimeoutMs"
 

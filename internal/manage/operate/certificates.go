@@ -80,6 +80,8 @@ func (f *Finding) keepsDown(bridge Finding) bool {
 		return false
 	}
 	switch {
+	case f.Reason == string(message.CertificateExpiry):
+		return false // the bridges may not use that certificate; if they do, their errors say so
 	case f.Expired.IsOwn:
 		return f.Broker == bridge.Broker || f.Broker == bridge.Subject
 	case f.Part == "bridge":
@@ -92,17 +94,23 @@ func (f *Finding) keepsDown(bridge Finding) bool {
 // blameCertificate words the finding for the bridges and the connections that one expired
 // certificate stops.
 func (m *MergedFinding) blameCertificate(g *causeGroup) {
+	var owners []string
 	text := "a broker's certificate expired on " + g.key.expiry
 	for i := range g.ends {
 		f := &g.ends[i]
 		if f.Reason == string(message.CertificateExpiry) {
 			m.Finding = *f
-			m.Brokers = []string{f.Broker}
-			return
-		}
-		if match := expiryPattern.FindStringSubmatch(f.Text); match != nil {
+			owners = append(owners, f.Broker)
+		} else if match := expiryPattern.FindStringSubmatch(f.Text); match != nil {
 			text = match[2] + " expired on " + g.key.expiry
 		}
+	}
+	if len(owners) > 0 { // certificates that were made together expire together
+		m.Brokers = slices.Compact(slices.Sorted(slices.Values(owners)))
+		if len(m.Brokers) > 1 {
+			m.Text = "on " + m.Broker + ", for example, " + m.Text
+		}
+		return
 	}
 	m.Finding = Finding{Severity: m.Severity, Broker: m.Broker, Part: "listener", Count: m.Count,
 		Reason: string(message.CertificateExpiry), Text: text + ", so bridges are down",

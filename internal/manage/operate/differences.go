@@ -95,8 +95,12 @@ func valuesOfSetting(brokers []Treated, setting string) (values []SettingValue) 
 	return values
 }
 
-// TopicsWithoutRule returns the topics of a map to which clients publish on a broker that has no
-// rule for them, although another broker has one.
+// maxWithoutRule limits the result of TopicsWithoutRule, because each topic costs a survey.
+const maxWithoutRule = 3
+
+// TopicsWithoutRule returns topics of a map to which clients publish on a broker that has no rule
+// for them, although another broker has one. A topic that crosses a bridge may still reach that
+// rule, so those that nobody takes come first.
 func TopicsWithoutRule(m *Map) []string {
 	var everywhere []string
 	for _, b := range m.Brokers {
@@ -105,19 +109,25 @@ func TopicsWithoutRule(m *Map) []string {
 		}
 	}
 	everywhere = firstOf(slices.Compact(slices.Sorted(slices.Values(everywhere))), maxWildcards)
-	suspects := map[string]bool{}
+	var unheard, others []string
 	for _, b := range m.Brokers {
 		for i := 0; b.Report != nil && i < len(b.Report.Topics); i++ {
 			u := &b.Report.Topics[i]
-			covers := func(rule string) bool { return policy.Matches(ParseListed(rule), ParseListed(u.Name)) }
+			name := ParseListed(u.Name)
+			covers := func(rule string) bool { return policy.Matches(ParseListed(rule), name) }
 			own := firstOf(b.Report.VirtualTopics, maxWildcards)
-			if u.IsPublished() && !slices.ContainsFunc(own, covers) &&
-				slices.ContainsFunc(everywhere, covers) {
-				suspects[u.Name] = true
+			lacksRule := !slices.ContainsFunc(own, covers) && slices.ContainsFunc(everywhere, covers)
+			switch {
+			case !u.IsPublished() || !lacksRule:
+			case slices.Contains(unheard, u.Name) || slices.Contains(others, u.Name):
+			case u.IsUnheard:
+				unheard = firstOf(append(unheard, u.Name), maxWithoutRule)
+			default:
+				others = firstOf(append(others, u.Name), maxWithoutRule)
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(suspects))
+	return firstOf(slices.Concat(unheard, others), maxWithoutRule)
 }
 
 // MissingRule returns the warning about a topic whose cause is RULE_MISSING, if c is such a cause.

@@ -47,7 +47,9 @@ func (t *Subscribers) presentListing(id string) (found *listing) {
 		return nil
 	}
 	for _, l := range t.directory.byClientID[id] {
-		if !l.Left && l.Subscribed != 0 && (found == nil || l.ConnectTime > found.ConnectTime) {
+		// The client may have changed or ended its subscription on a neighbour that is absent.
+		isCurrent := !l.Left && !l.Forgotten && !t.directory.isAbsent(l.peer)
+		if isCurrent && l.Subscribed != 0 && (found == nil || l.ConnectTime > found.ConnectTime) {
 			found = l
 		}
 	}
