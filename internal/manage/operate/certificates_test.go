@@ -40,7 +40,7 @@ func TestAnExpiredCertificateIsOneFindingThatNamesIt(t *testing.T) {
 		"asking all": {findings: append(ofOthers, handshake("mq1", expired, true), own,
 			handshake("mq2", refused, true), down("mq2", "mq1", refused), down("mq2", "mq3", ""))},
 		"bridges without TLS": {findings: []Finding{own, down("mq2", "mq3", "")}, others: 1},
-		"a further fault": {findings: append(ofOthers, down("mq1", "mq4", "")), others: 1},
+		"a further fault":     {findings: append(ofOthers, down("mq1", "mq4", "")), others: 1},
 		"a client's certificate": {others: 1, findings: append(ofOthers,
 			handshake("mq1", `certificate "CN=shop" expired on 2026-12-24 00:00 UTC`, true))},
 	} {
