@@ -84,6 +84,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 			s.onConsumer(c, remote)
 			if !isUpdate {
 				s.noteRequester(c.ID, m.BrokerInTime)
+				s.shortenHoldDown(c.ID, m)
 			}
 		}
 		if c.SubscriptionName != "" && len(c.BrokerPath) == 0 && c.ID.Connection != network.Offline {

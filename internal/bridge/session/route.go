@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // holdDown is how long after a route ends no worse route may replace it. When a consumer leaves, a
@@ -110,6 +111,21 @@ func (g *Group) routeTo(d *demandSub) *route {
 		r.review()
 	}
 	return r
+}
+
+// shortenHoldDown is called for a new consumer. If that is a detour to a neighbour's consumers, the
+// peer may have waited before advertising it, and the route has then waited for that long already.
+func (s *Session) shortenHoldDown(id message.ConsumerID, advisory *message.Message) {
+	for _, d := range s.table.OfConsumer(id) {
+		r := d.route
+		if r == nil || r.hold == nil || len(r.candidates) > 1 || r.limit != (rank{1, d.Origin}) {
+			continue
+		}
+		if age := network.AgeOf(advisory); age > 0 {
+			r.hold.Stop()
+			r.hold = s.group.env.After(max(0, s.group.holdDown()-age), r.choose)
+		}
+	}
 }
 
 // withdraw removes a closing subscription from its route.

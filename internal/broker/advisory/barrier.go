@@ -23,6 +23,8 @@ func (p *Publisher) WhenAdvertised(peer message.BrokerID, f func()) {
 		p.rt.After(syncPoll+waited/16, try) // thousands of questions may wait on a slow link
 	}
 	p.rt.Soon(func() {
+		p.tellYoung()
+		p.sendEnds(peer)
 		marks = p.markBacklogs(peer)
 		try()
 	})

@@ -19,7 +19,11 @@ type advertised struct {
 	member   *member               // it may have left its summary; nil if it has never been in one
 	withheld bool                  // peers with a consumerTTL of 1 get no advisory of it
 	nextHop  message.BrokerID      // set for a route that may be hidden; see mesh.go
+
+	untold []message.BrokerID // the peers that have had no advisory of it; see repeats.go
 }
+
+func compareAdvertised(a, b *advertised) int { return cmp.Compare(a.number, b.number) }
 
 // Number implements lists.Numbered.
 func (a *advertised) Number() uint64 { return a.number }
@@ -102,6 +106,13 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	if p.mayHide(s) {
 		p.mesh.addRoute(a)
 	}
+	p.spare(a)
+	if name := s.Info.Destination; name.IsTemp() && len(p.ends.byPeer) > 0 {
+		// If the owner's consumer has closed, the peers must now send the replies to this one.
+		if d := p.dests.Find(name); d != nil && d.Temp.Owner != nil {
+			p.sendAllEnds()
+		}
+	}
 	to := p.audienceOf(a)
 	p.publishConsumer(to, s.Info, false, s.Properties())
 	p.durableChanged(s.Info, to.hidden)
@@ -112,7 +123,8 @@ func (p *Publisher) audienceOf(a *advertised) audience {
 	if a == nil {
 		return audience{}
 	}
-	return audience{notOneHop: a.withheld, hidden: p.mesh.hidden[a.nextHop]}
+	return audience{notOneHop: a.withheld, hidden: p.mesh.hidden[a.nextHop],
+		omits: func(peer message.BrokerID) bool { return p.omitsSubscription(a, peer) }}
 }
 
 // SubscriptionClosed advertises the end of a bridge's subscription.
@@ -124,6 +136,7 @@ func (p *Publisher) SubscriptionClosed(s *network.Subscription) {
 		nameindex.Remove(&x.subs, topic, a)
 	}
 	p.mesh.removeRoute(a)
+	delete(p.repeats.untold, a)
 	p.publishConsumer(p.audienceOf(a), s.Info, true, nil)
 	if s.Info.SubscriptionName == "" {
 		p.routeEnded(keyOf(s.Info))
@@ -136,7 +149,11 @@ func (p *Publisher) DemandChanged(info *message.ConsumerInfo, demand network.Rem
 	if info.Destination.IsAdvisory() || !p.active() {
 		return
 	}
-	to := p.audienceOf(p.demand.bySub[info.ID])
+	a := p.demand.bySub[info.ID]
+	if a == nil {
+		p.noteUntoldDurable(info, nil)
+	}
+	to := p.audienceOf(a)
 	to.hopwireOnly = true
 	to.visible = p.visibilityOf(info)
 	p.publishTo(to, consumerTopic(info.Destination), info,

@@ -376,7 +376,7 @@ func (p *Publisher) emitterTo(peer message.BrokerID) emitter {
 			}
 		}
 		for _, b := range bridges {
-			if b.ReceivesAdvisories(topic) {
+			if p.subs.receives(b, topic) {
 				p.toBridge(b, p.newMessage(topic, data, props))
 			}
 		}

@@ -16,14 +16,20 @@ func (p *Publisher) listenToLifecycle() {
 	p.conns.Closed.Add(func(c *conn.Conn) { p.Publish("Connection", removeInfo(c.ID)) })
 
 	p.dests.Events.Created.Add(func(d *dest.Destination) {
-		p.destinationChanged(p.tempCreated(d), d, message.AddDestination)
+		to := p.tempCreated(d)
+		to.omits = p.omitsCreation(d)
+		p.destinationChanged(to, d, message.AddDestination)
 	})
 	p.dests.Events.OwnerChanged.Add(func(d *dest.Destination) {
 		delete(p.mesh.temps, d)
+		delete(p.repeats.standIns, d)
 		p.destinationChanged(audience{}, d, message.AddDestination)
 	})
 	p.dests.Events.Removed.Add(func(d *dest.Destination) {
-		p.destinationChanged(p.mesh.tempRemoved(d), d, message.RemoveDestination)
+		to := p.mesh.tempRemoved(d)
+		to.omits = p.omitsRemoval(d)
+		to.mayWait = d.Name.IsTemp()
+		p.destinationChanged(to, d, message.RemoveDestination)
 	})
 	p.dests.Events.Unsubscribed.Add(p.unsubscribed)
 
@@ -46,8 +52,9 @@ func (p *Publisher) listenToLifecycle() {
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
 		p.subs.remove(c)
+		p.ends.forget(c.Conn().Peer.ID, c, nil)
 		p.demand.removeConsumer(c)
-		p.publishConsumer(audience{}, c.Info(), true,
+		p.publishConsumer(audience{mayWait: p.isEndOfRequest(c)}, c.Info(), true,
 			network.RemoteDemand{Since: c.Demand().Since}.Properties())
 	})
 	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {
@@ -179,7 +186,8 @@ func (p *Publisher) unsubscribed(s *dest.Durable) {
 		p.Publish(name, data, p.consumerCount(info.Destination)...)
 	}
 	k := memberKey{durable: s.Key}
-	to := audience{visible: visibility{none: p.hub.coversKey(k)}, hidden: p.mesh.durableRemoved(s)}
+	to := audience{visible: visibility{none: p.hub.coversKey(k)}, hidden: p.mesh.durableRemoved(s),
+		omits: p.repeats.omitsDurableRemoval(s)}
 	if p.active() {
 		name, props := consumerTopic(s.Dest.Name), p.consumerCount(s.Dest.Name)
 		data := &message.RemoveSubscriptionInfo{ClientID: s.Key.ClientID, SubscriptionName: s.Key.Name}

@@ -1,7 +1,6 @@
 package advisory
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -93,9 +92,7 @@ func (m *mesh) removeRoute(a *advertised) {
 
 // routesThrough returns the routes that have a next hop, oldest first.
 func (m *mesh) routesThrough(hop message.BrokerID) []*advertised {
-	return slices.SortedFunc(maps.Keys(m.routes[hop]), func(a, b *advertised) int {
-		return cmp.Compare(a.number, b.number)
-	})
+	return slices.SortedFunc(maps.Keys(m.routes[hop]), compareAdvertised)
 }
 
 // reviewPeer updates all states that depend on a neighbour's list.
@@ -198,9 +195,10 @@ func (p *Publisher) forgetAbsentHops() {
 	})
 }
 
-// withoutHidden leaves out of a replay the routes that are hidden from a peer.
+// withoutHidden leaves out of a replay the subscriptions that are hidden from a peer, or of which
+// the peer is not to be told yet.
 func (p *Publisher) withoutHidden(peer message.BrokerID, emit emitter) emitter {
-	if !p.channels.SendsLists(peer) {
+	if !p.channels.SendsLists(peer) && !p.neighbours.isSpared(peer) {
 		return emit
 	}
 	return func(name string, data message.Command, props ...message.Property) {
@@ -214,6 +212,7 @@ func (p *Publisher) withoutHidden(peer message.BrokerID, emit emitter) emitter {
 			p.mesh.shown[durable] = true
 		}
 		switch a := p.demand.bySub[info.ID]; {
+		case a != nil && slices.Contains(a.untold, peer):
 		case a == nil || p.mesh.hidden[a.nextHop][peer] == nil:
 			emit(name, data, props...)
 		case durable != nil:

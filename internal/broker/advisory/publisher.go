@@ -8,7 +8,7 @@
 //
 // A new subscriber first gets advisories for everything that exists, in one event on the loop. A
 // hub leaves out some for its spokes (hub.go), and no broker repeats what two directly linked peers
-// tell each other (mesh.go).
+// tell each other (mesh.go) or what a peer would ignore (repeats.go).
 package advisory
 
 import (
@@ -68,6 +68,10 @@ type Publisher struct {
 	demand    demand
 	mirrored  message.DestinationInfo // set during Mirror
 
+	neighbours neighbours
+	repeats    repeats
+	ends       ends
+
 	lastWithCreator struct{ plain, named *message.Message } // see withCreator
 }
 
@@ -76,6 +80,8 @@ func New(d Deps, c Config) *Publisher {
 	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
 		subs: newSubscribers(), demand: newDemand(), mesh: newMesh(),
+		neighbours: newNeighbours(), repeats: newRepeats(),
+		ends: ends{byPeer: map[message.BrokerID][]end{}},
 		role: spokeRole{waiting: map[string]pendingSync{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
@@ -90,6 +96,7 @@ func (p *Publisher) Listen() {
 	p.listenAsSpoke()
 	p.listenAsHub()
 	p.listenToMesh()
+	p.listenToNeighbours()
 }
 
 // active reports whether anybody could receive an advisory. It is cheap enough to call before the
@@ -125,17 +132,26 @@ type audience struct {
 	visible     visibility
 
 	hidden map[message.BrokerID]*hiding // the peers that hear the news directly
+	omits  omission                     // further peers that have no use for the news; may be nil
+
+	mayWait bool // see ends.go
 
 	// Set by publishTo if spokesOnly or visible need them.
 	spokes map[message.BrokerID]*spoke
 	among  []*spoke // those that may have visible.queue
 }
 
+// omission reports whether a peer does not get an advisory. The peer of a client is "".
+type omission func(peer message.BrokerID) bool
+
 func (a *audience) isAll() bool {
-	return !a.hopwireOnly && !a.notOneHop && a.spokes == nil && a.hidden == nil
+	return !a.hopwireOnly && !a.notOneHop && a.spokes == nil && a.hidden == nil && a.omits == nil
 }
 
 func (a *audience) excludesPeer(id message.BrokerID) bool {
+	if a.omits != nil && a.omits(id) {
+		return true
+	}
 	s := a.spokes[id]
 	return (a.spokesOnly && (s == nil || !s.filtered)) || a.visible.hides(s) || a.hidden[id] != nil
 }
@@ -157,21 +173,27 @@ func (p *Publisher) publishTo(to audience, name string, data message.Command,
 		bridges = slices.DeleteFunc(bridges, func(b Bridge) bool { return !b.Subscription().Hopwire })
 	}
 	if len(consumers)+len(bridges) > 0 {
-		p.deliver(consumers, bridges, p.newMessage(topic, data, props))
+		p.deliver(consumers, bridges, p.newMessage(topic, data, props), to.mayWait)
 	}
 }
 
 // PublishMessage delivers a finished message to the subscribers of its advisory topic.
 func (p *Publisher) PublishMessage(m *message.Message) {
-	p.deliver(p.Consumers(m.Destination), p.subs.bridgesOf(m.Destination, audience{}), m)
+	p.deliver(p.Consumers(m.Destination), p.subs.bridgesOf(m.Destination, audience{}), m, false)
 }
 
-func (p *Publisher) deliver(consumers []*consumer.Consumer, bridges []Bridge, m *message.Message) {
+func (p *Publisher) deliver(consumers []*consumer.Consumer, bridges []Bridge, m *message.Message,
+	mayWait bool) {
 	for _, c := range consumers {
-		p.toConsumer(c, m)
+		x := c.Conn()
+		if !mayWait || !x.IsHopwire() || !p.delay(x.Peer.ID, end{consumer: c, advisory: m}) {
+			p.toConsumer(c, m)
+		}
 	}
 	for _, b := range bridges {
-		p.toBridge(b, m)
+		if !mayWait || !p.delay(b.Subscription().Peer, end{bridge: b, advisory: m}) {
+			p.toBridge(b, m)
+		}
 	}
 }
 
@@ -179,7 +201,7 @@ func (p *Publisher) toConsumer(c *consumer.Consumer, m *message.Message) {
 	if x := c.Conn(); x.IsBridge && !x.Peer.Hopwire {
 		m = p.forActiveMQ(m)
 	} else if x.IsBridge {
-		m = p.withCreator(m)
+		m = p.forHopwire(x.Peer.ID, m)
 		p.countFor(x.Peer.ID)
 	}
 	if m != nil { // The consumer's selector must not see what is hidden either.
@@ -189,7 +211,7 @@ func (p *Publisher) toConsumer(c *consumer.Consumer, m *message.Message) {
 
 func (p *Publisher) toBridge(b Bridge, m *message.Message) {
 	if b.Subscription().Hopwire {
-		m = p.withCreator(m)
+		m = p.forHopwire(b.Subscription().Peer, m)
 	} else {
 		m = p.forActiveMQ(m)
 	}
@@ -197,6 +219,14 @@ func (p *Publisher) toBridge(b Bridge, m *message.Message) {
 	if m != nil {
 		b.PublishAdvisory(p.ScreenForBridge(b.Subscription(), m))
 	}
+}
+
+// forHopwire is called just before an advisory goes to a Hopwire peer, and returns it in the form
+// that the peer gets.
+func (p *Publisher) forHopwire(peer message.BrokerID, m *message.Message) *message.Message {
+	p.sendEnds(peer)
+	p.noteSent(peer, m)
+	return p.withCreator(m)
 }
 
 // advisoryType is the JMSType of an advisory.

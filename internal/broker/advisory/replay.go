@@ -43,7 +43,7 @@ func (p *Publisher) ReplayToBridge(b Bridge, topics []message.Destination) []*me
 		return nil
 	}
 	emit := func(name string, data message.Command, props ...message.Property) {
-		if topic := dest.AdvisoryTopic(name); b.ReceivesAdvisories(topic) {
+		if topic := dest.AdvisoryTopic(name); p.subs.receives(b, topic) {
 			p.toBridge(b, p.newMessage(topic, data, props))
 		}
 	}
@@ -213,6 +213,7 @@ func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 func (p *Publisher) emitOffline(emit emitter, include func(*dest.Durable) bool) {
 	for _, s := range p.dests.Durables() {
 		if !s.InUse() && !s.Remote && (s.Metadata.Peer == "" || include == nil || include(s)) {
+			p.noteUntoldDurable(s.ConsumerInfo(), nil)
 			p.emitConsumer(emit, s.ConsumerInfo(), false, nil)
 		}
 	}

@@ -104,11 +104,30 @@ func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []B
 	}
 	slices.SortFunc(found, func(a, b *listener) int { return cmp.Compare(a.number, b.number) })
 	for _, l := range found {
-		if !to.excludesPeer(l.Subscription().Peer) && l.ReceivesAdvisories(topic) {
+		if !to.excludesPeer(l.Subscription().Peer) && s.receives(l.Bridge, topic) {
 			out = append(out, l.Bridge)
 		}
 	}
 	return out
+}
+
+// receives reports whether a bridge's subscription gets the advisories of a topic. A duplex link
+// has a subscription for each topic that the peer has named. The one for temporary queues leaves
+// their consumers to any other that matches them, so that the link carries each advisory once.
+func (s *subscribers) receives(b Bridge, topic message.Destination) bool {
+	if !b.ReceivesAdvisories(topic) {
+		return false
+	}
+	sub := b.Subscription()
+	if sub.Static || sub.Info.Destination != tempQueueTopic || !isReplyDemand(topic) {
+		return true
+	}
+	return !slices.ContainsFunc(s.byPeer[sub.Peer], func(l *listener) bool {
+		other := l.Subscription()
+		isOnSameLink := other != sub && other.Info.ID.Connection == sub.Info.ID.Connection
+		return isOnSameLink && !other.Static && other.Info.Destination != tempQueueTopic &&
+			l.ReceivesAdvisories(topic)
+	})
 }
 
 // filing returns where a bridge is indexed, and under which topics.
@@ -166,6 +185,7 @@ func (p *Publisher) RemoveBridge(b Bridge) {
 	if i < 0 {
 		return
 	}
+	p.ends.forget(peer, nil, b)
 	s.unfile(s.byPeer[peer][i])
 	if s.byPeer[peer] = slices.Delete(s.byPeer[peer], i, i+1); len(s.byPeer[peer]) == 0 {
 		delete(s.byPeer, peer)

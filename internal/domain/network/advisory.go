@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"hopwire/internal/domain/message"
 )
@@ -48,6 +49,20 @@ const RetainedOnlyProperty = "hopwireRetainedOnly"
 
 // InactiveProperty marks the advisory of a destination that gcInactiveDestinations has removed.
 const InactiveProperty = "hopwireInactive"
+
+const ageProperty = "hopwireAge"
+
+// AgeProperty says in the advisory of a route that the sender has had the route for some time.
+func AgeProperty(age time.Duration) message.Property {
+	return message.Property{Name: ageProperty, Value: age.Milliseconds()}
+}
+
+// AgeOf returns the value of an advisory's AgeProperty, up to a minute, or 0.
+func AgeOf(advisory *message.Message) time.Duration {
+	value, _ := advisory.Property(ageProperty)
+	millis, _ := value.(int64)
+	return time.Duration(min(max(millis, 0), time.Minute.Milliseconds())) * time.Millisecond
+}
 
 // MaxConsumers caps the number of consumers that one subscription may claim to represent.
 const MaxConsumers = 10_000

@@ -1,0 +1,98 @@
+package advisory
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/domain/message"
+)
+
+// A write to a peer costs both brokers far more than the advisory in it. So the end of a request
+// waits for the next advisory to the same peer, which is often the beginning of the next request.
+// The end consists of the removal of a temporary destination, and of the end of its owner's
+// consumer. Meanwhile a peer at most forwards a reply to the broker on which its requester is.
+//
+// The end of any other consumer leaves at once, because it would draw messages away from the next
+// consumer. Only spared peers (neighbours.go) wait, and no advisory or broadcast passes an end.
+
+// maxEndDelay is how long an end waits for another advisory.
+const maxEndDelay = 5 * time.Millisecond
+
+// ends has the advisories that wait.
+type ends struct {
+	byPeer map[message.BrokerID][]end // oldest first
+	peers  []message.BrokerID         // at least the keys of byPeer, in the order of their first ends
+	timer  loop.Timer                 // nil while nothing waits
+}
+
+// end is a waiting advisory for either a peer's consumer or one of this broker's bridges.
+type end struct {
+	consumer *consumer.Consumer
+	bridge   Bridge
+	advisory *message.Message
+}
+
+// isEndOfRequest reports whether a consumer that has closed was the only subscriber of a temporary
+// queue, and its connection still owns that queue.
+func (p *Publisher) isEndOfRequest(c *consumer.Consumer) bool {
+	name, owner := c.Info().Destination, c.Conn()
+	if name.Kind != message.TempQueue || owner.Lost { // The client may be on another broker by now.
+		return false
+	}
+	d := p.dests.Find(name)
+	return d != nil && d.Temp.Owner == owner && d.Temp.Peer == "" && len(d.Bridges) == 0
+}
+
+// delay makes an end wait if its peer allows that, and reports whether it has done so.
+func (p *Publisher) delay(peer message.BrokerID, x end) bool {
+	if !p.neighbours.isSpared(peer) || p.rt.Stopping() {
+		return false
+	}
+	e := &p.ends
+	if len(e.byPeer[peer]) == 0 {
+		e.peers = append(e.peers, peer)
+	}
+	e.byPeer[peer] = append(e.byPeer[peer], x)
+	if e.timer == nil {
+		e.timer = p.rt.After(maxEndDelay, p.sendAllEnds)
+	}
+	return true
+}
+
+// sendEnds sends the ends that wait for a peer.
+func (p *Publisher) sendEnds(peer message.BrokerID) {
+	e := &p.ends
+	waiting, hasEnds := e.byPeer[peer]
+	if !hasEnds {
+		return
+	}
+	delete(e.byPeer, peer)
+	if len(e.byPeer) == 0 {
+		e.peers = nil
+		loop.Stop(&e.timer)
+	}
+	for _, x := range waiting {
+		if x.bridge != nil {
+			p.toBridge(x.bridge, x.advisory)
+		} else {
+			p.toConsumer(x.consumer, x.advisory)
+		}
+	}
+}
+
+func (p *Publisher) sendAllEnds() {
+	for _, peer := range p.ends.peers {
+		p.sendEnds(peer)
+	}
+}
+
+// forget drops the ends for a peer's subscriber that has closed. Either c or b is nil.
+func (e *ends) forget(peer message.BrokerID, c *consumer.Consumer, b Bridge) {
+	if waiting, hasEnds := e.byPeer[peer]; hasEnds {
+		e.byPeer[peer] = slices.DeleteFunc(waiting, func(x end) bool {
+			return x.consumer == c && x.bridge == b
+		})
+	}
+}

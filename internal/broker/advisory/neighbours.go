@@ -1,0 +1,194 @@
+package advisory
+
+import (
+	"encoding/json"
+	"slices"
+
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A bridge that routes, or whose consumerTTL is 1, ignores most of what its peer repeats of other
+// brokers. Such a bridge says so with a hearsCommand, and the peer then spares it those advisories
+// (repeats.go) and may delay some others (ends.go). ActiveMQ and 0.10.0 never send the command.
+//
+// Under a consumerTTL of 1, the command also lists the brokers whose consumers the sender hears of
+// directly. A wrong list cannot affect a message, because the sender uses the repeated consumers
+// only to explain why a message waits (TTL_CONSUMER). So the command needs no trusted link.
+
+// hearsCommand has a sorted JSON list of broker ids.
+const hearsCommand = "hears"
+
+// neighbours has the hearsCommands that this broker has sent and received.
+type neighbours struct {
+	sent, received map[*channels.Link][]message.BrokerID
+	hasSentIDs     bool // some list in sent is not empty
+
+	// spared has the peers that have sent the command on each of their bridges.
+	spared map[message.BrokerID]sparedPeer
+	// hearers has, for each broker, the spared peers that have listed it. The slices are shared with
+	// advertised.untold, and are never changed in place.
+	hearers map[message.BrokerID][]message.BrokerID
+}
+
+type sparedPeer struct {
+	isOneHop bool               // none of its bridges routes
+	hears    []message.BrokerID // listed on each of its bridges
+}
+
+func newNeighbours() neighbours {
+	return neighbours{
+		sent:     map[*channels.Link][]message.BrokerID{},
+		received: map[*channels.Link][]message.BrokerID{},
+		spared:   map[message.BrokerID]sparedPeer{},
+		hearers:  map[message.BrokerID][]message.BrokerID{},
+	}
+}
+
+func (n *neighbours) isSpared(peer message.BrokerID) bool {
+	_, isSpared := n.spared[peer]
+	return isSpared
+}
+
+func (p *Publisher) listenToNeighbours() {
+	p.channels.Handle(hearsCommand, p.onHears)
+	p.channels.Opened.Add(func(l *channels.Link) {
+		p.reviewSpared(l.Peer)
+		p.sendHears(l)
+		p.renewHears()
+	})
+	p.channels.Closed.Add(func(l *channels.Link) {
+		delete(p.neighbours.sent, l)
+		delete(p.neighbours.received, l)
+		p.reviewSpared(l.Peer)
+		p.renewHears()
+	})
+}
+
+// ignoresRepeats reports whether the bridge of a link takes only routes from beyond its peer.
+func ignoresRepeats(l *channels.Link) bool {
+	return !l.Terms.StaticBridge && (l.Terms.Routed || l.Terms.ConsumerTTL == 1)
+}
+
+// renewHears sends the lists that have changed.
+func (p *Publisher) renewHears() {
+	n := &p.neighbours
+	// The links of a broker that stops close one after another, and it explains nothing any more.
+	if p.rt.Stopping() || (p.channels.HasManyLinks() && !n.hasSentIDs) {
+		return
+	}
+	n.hasSentIDs = false
+	for _, l := range p.channels.All() {
+		p.sendHears(l)
+	}
+}
+
+// sendHears sends the hearsCommand of a link, unless the peer has it.
+func (p *Publisher) sendHears(l *channels.Link) {
+	if !l.Forwards || !ignoresRepeats(l) {
+		return
+	}
+	n, list := &p.neighbours, p.heardBeside(l)
+	n.hasSentIDs = n.hasSentIDs || len(list) > 0
+	if before, wasSent := n.sent[l]; wasSent && slices.Equal(before, list) {
+		return
+	}
+	n.sent[l] = list
+	body, _ := json.Marshal(list) // it cannot fail for strings
+	l.Send(hearsCommand, string(body))
+}
+
+// heardBeside returns the other peers whose bridges serve every destination that a link's bridge
+// serves. A hub lists nobody, because each change would cost it the square of its links.
+func (p *Publisher) heardBeside(l *channels.Link) []message.BrokerID {
+	list := []message.BrokerID{}
+	if l.Terms.Routed || p.channels.HasManyLinks() {
+		return list
+	}
+	for _, other := range p.channels.All() {
+		if other.Forwards && other.Peer != l.Peer && includesAll(&other.Terms, &l.Terms) {
+			list = append(list, other.Peer)
+		}
+	}
+	slices.Sort(list)
+	list = slices.Compact(list)
+	return list[:min(len(list), network.HubLinks)]
+}
+
+// includesAll reports whether a connector certainly includes all that another connector includes.
+func includesAll(terms, other *network.LinkTerms) bool {
+	hasSameLists := slices.Equal(terms.Dynamic, other.Dynamic) &&
+		slices.Equal(terms.Excluded, other.Excluded)
+	return !terms.HasLists() || (hasSameLists && !terms.StaticBridge)
+}
+
+func (p *Publisher) onHears(l *channels.Link, body string) (valid bool) {
+	var list []message.BrokerID
+	if json.Unmarshal([]byte(body), &list) != nil || list == nil || len(list) > network.HubLinks {
+		return false
+	}
+	slices.Sort(list)
+	p.neighbours.received[l] = slices.Compact(list)
+	p.reviewSpared(l.Peer)
+	return true
+}
+
+// reviewSpared is called when a link with a peer has opened, has closed or has brought a list.
+func (p *Publisher) reviewSpared(peer message.BrokerID) {
+	n := &p.neighbours
+	before := n.spared[peer]
+	delete(n.spared, peer)
+	for _, hop := range before.hears {
+		n.hearers[hop] = without(n.hearers[hop], []message.BrokerID{peer})
+		if len(n.hearers[hop]) == 0 {
+			delete(n.hearers, hop)
+		}
+	}
+	now, isSpared := n.agreementOf(p.channels.To(peer))
+	if isSpared {
+		n.spared[peer] = now
+		for _, hop := range now.hears {
+			n.hearers[hop] = append(slices.Clip(n.hearers[hop]), peer)
+		}
+	}
+	if len(without(before.hears, now.hears)) > 0 {
+		p.tellUntold()
+	}
+	p.tellYoung()
+}
+
+// agreementOf returns what all bridges of one peer have said.
+func (n *neighbours) agreementOf(links []*channels.Link) (peer sparedPeer, isSpared bool) {
+	peer.isOneHop = true
+	for _, l := range links {
+		list, hasList := n.received[l]
+		switch {
+		case len(l.Terms.Static) > 0: // It may forward advisories to the peer's clients.
+			return sparedPeer{}, false
+		case !l.Receives:
+			continue
+		case !hasList || !ignoresRepeats(l):
+			return sparedPeer{}, false
+		case isSpared:
+			list = common(peer.hears, list)
+		}
+		isSpared = true
+		peer.hears = list
+		peer.isOneHop = peer.isOneHop && !l.Terms.Routed
+	}
+	if !isSpared || !peer.isOneHop {
+		return sparedPeer{}, isSpared
+	}
+	return peer, true
+}
+
+// without returns a new slice of the brokers that are in all, and not in some.
+func without(all, some []message.BrokerID) []message.BrokerID {
+	return slices.DeleteFunc(slices.Clone(all), func(id message.BrokerID) bool {
+		return slices.Contains(some, id)
+	})
+}
+
+// common returns a new slice of the brokers that are in both lists.
+func common(a, b []message.BrokerID) []message.BrokerID { return without(a, without(a, b)) }
