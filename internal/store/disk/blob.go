@@ -82,18 +82,26 @@ func (a *applier) setBlobValue(properties, content []byte) {
 	_ = rec.Finish()
 }
 
-// appendBody appends the body or piece with this key, in any format. It returns nil if there is
-// none.
-func (s *Store) appendBody(to []byte, from pebble.Reader, key []byte) ([]byte, error) {
-	body, err := appendValue(to, from, key, key)
-	if body == nil && err == nil {
-		body, err = appendValue(to, from, keys.Old(key), nil)
+// viewBody is viewValue for the body or piece with this key, in any format.
+func (s *Store) viewBody(from pebble.Reader, key []byte, use func([]byte)) (found bool, err error) {
+	found, err = viewValue(from, key, key, use)
+	if !found && err == nil {
+		found, err = viewValue(from, keys.Old(key), nil, use)
 	}
 	if errors.As(err, new(*integrity.BlobError)) {
 		err = s.onBlobDamage(err)
 	}
 	if err != nil {
-		return nil, s.readError(err)
+		return false, s.readError(err)
+	}
+	return found, nil
+}
+
+// copyBody returns a copy of the body or piece with this key, or nil if there is none.
+func (s *Store) copyBody(from pebble.Reader, key []byte) (body []byte, err error) {
+	found, err := s.viewBody(from, key, func(value []byte) { body = exactCopy(value) })
+	if !found {
+		return nil, err
 	}
 	return body, nil
 }
@@ -124,7 +132,7 @@ func (p *pager) body(id store.DestID, seq store.Seq) (body []byte, err error) {
 		}
 	}
 	// It belongs to another topic log, has an older format, or is damaged.
-	return p.s.appendBody(nil, p.snap, key)
+	return p.s.copyBody(p.snap, key)
 }
 
 // onBlobDamage reports an integrity.BlobError, and returns it as pebble would for a table.

@@ -203,7 +203,7 @@ func (s *Store) toOldFormat(t *testing.T) {
 		if key[0] < keys.KindBody {
 			continue
 		}
-		body, err := s.appendBody(nil, s.db, []byte(key))
+		body, err := s.copyBody(s.db, []byte(key))
 		must.OK(t, err)
 		must.OK(t, s.db.Set(keys.Old([]byte(key)), body, pebble.NoSync))
 		must.OK(t, s.db.Delete([]byte(key), pebble.Sync))

@@ -93,7 +93,7 @@ func (s *Store) openOffline(dir string, po *pebble.Options) (*pebble.DB, error) 
 
 // Body returns a copy of a body or a piece in any format, or nil if it does not exist.
 func (o Offline) Body(from pebble.Reader, key []byte) ([]byte, error) {
-	return o.s.appendBody(nil, from, key)
+	return o.s.copyBody(from, key)
 }
 
 // Get returns a copy of a value, or nil if the key does not exist.

@@ -3,6 +3,8 @@ package disk
 import (
 	"encoding/binary"
 	"fmt"
+	"strings"
+	"unsafe"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -86,8 +88,13 @@ func (s *Store) countPieces(id store.DestID, seq store.Seq) (uint64, error) {
 	return n, nil
 }
 
-// pieces reads a body that is stored in pieces. It returns nil if a piece is missing. The size want
-// comes from a record that may be damaged, so it is trusted only after the last piece was found.
+// maxUnprovenBytes is the largest body for which memory is allocated before its last piece is
+// found.
+const maxUnprovenBytes = 64 << 20
+
+// pieces reads a body that is stored in pieces, and copies each byte once. It returns nil if a
+// piece is missing. The size want comes from a record that may be damaged, so it is trusted only if
+// it fits the number and the size of the pieces.
 func (p *pager) pieces(id store.DestID, seq store.Seq, want uint64) ([]byte, error) {
 	rec, err := p.s.get(p.snap, keys.Seq(nil, keys.KindPieceCount, id, seq))
 	if err != nil || rec == nil {
@@ -97,20 +104,25 @@ func (p *pager) pieces(id store.DestID, seq store.Seq, want uint64) ([]byte, err
 	if !ok {
 		return nil, nil
 	}
-	last, err := p.s.appendBody(nil, p.snap, keys.Piece(nil, id, seq, n-1))
-	if err != nil || last == nil {
-		return nil, err
-	}
-	var body []byte
-	for i := range n - 1 {
-		body, err = p.s.appendBody(body, p.snap, keys.Piece(nil, id, seq, i))
-		if err != nil || body == nil {
+	if want > maxUnprovenBytes {
+		found, err := p.s.viewBody(p.snap, keys.Piece(nil, id, seq, n-1), func([]byte) {})
+		if !found {
 			return nil, err
 		}
-		// All pieces but the last have the same size.
-		if size := uint64(len(body)); i == 0 && want-size <= n*size {
-			body = append(make([]byte, 0, want), body...)
+	}
+	var body strings.Builder // Unlike make, its Grow does not clear the memory first.
+	add := func(piece []byte) {
+		// No piece is larger than the first.
+		if body.Len() == 0 && want <= n*uint64(len(piece)) {
+			body.Grow(int(want))
+		}
+		body.Write(piece)
+	}
+	for i := range n {
+		if found, err := p.s.viewBody(p.snap, keys.Piece(nil, id, seq, i), add); !found {
+			return nil, err
 		}
 	}
-	return append(body, last...), nil
+	// Nothing else refers to the builder's memory.
+	return unsafe.Slice(unsafe.StringData(body.String()), body.Len()), nil
 }

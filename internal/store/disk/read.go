@@ -136,38 +136,34 @@ func (s *Store) Meta(name string) ([]byte, error) {
 }
 
 // get returns a copy of a value, or nil if the key does not exist.
-func (s *Store) get(from pebble.Reader, key []byte) ([]byte, error) {
-	value, err := appendValue(nil, from, key, nil)
+func (s *Store) get(from pebble.Reader, key []byte) (copied []byte, err error) {
+	_, err = viewValue(from, key, nil, func(value []byte) { copied = exactCopy(value) })
 	if err != nil {
 		return nil, s.readError(err)
 	}
-	return value, nil
+	return copied, nil
 }
 
-// appendValue appends a value, without the prefix that it must have. It returns nil if the key does
-// not exist.
-func appendValue(to []byte, from pebble.Reader, key, prefix []byte) ([]byte, error) {
+// viewValue calls use with a value, without the prefix that it must have. The value is valid only
+// during that call, and counts only if found is true.
+func viewValue(from pebble.Reader, key, prefix []byte, use func([]byte)) (found bool, err error) {
 	value, done, err := from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
+		return false, nil
 	}
 	if err != nil {
-		return nil, err
+		return false, err
 	}
 	value, hasPrefix := bytes.CutPrefix(value, prefix)
-	if to == nil {
-		to = exactCopy(value)
-	} else {
-		to = append(to, value...)
-	}
+	use(value)
 	// If a value outside its key's block cannot be read, Get returns an empty one. Only Close tells.
 	if err := done.Close(); err != nil {
-		return nil, err
+		return false, err
 	}
 	if !hasPrefix {
-		return nil, fmt.Errorf("the key %q has the value of another: %w", key, pebble.ErrCorruption)
+		return false, fmt.Errorf("the key %q has the value of another: %w", key, pebble.ErrCorruption)
 	}
-	return to, nil
+	return true, nil
 }
 
 // exactCopy returns a copy without spare capacity, which would count as part of a message's size.
