@@ -262,3 +262,78 @@ func TestAnOperatorsSelectorReadsOnlyItsMatches(t *testing.T) {
 		t.Errorf("%d messages are left", left)
 	}
 }
+
+// startTwoPickers returns the pickers of two backlogs, on a broker with memory for exactly that
+// many indexes of equalities.
+func startTwoPickers(t *testing.T, depth, indexes int64) (first, second picker) {
+	first = startPicker(t, depth, func(o *Options, _ *policy.Entry) {
+		o.MemoryLimitBytes = 4 * indexes * depth * queue.IndexBytesPerEntry
+		o.ResidentBytes = o.MemoryLimitBytes / 4
+	}, nil)
+	second = picker{first.h.connect("d", "d", "", nil), queueNamed("second")}
+	second.fill("d", 1, depth)
+	return first, second
+}
+
+// fill sends the messages from first to last, as startPicker does.
+func (p picker) fill(connection string, first, last int64) {
+	template := p.newMessage(connection, p.q, 0)
+	for n := first; n <= last; n++ {
+		m := template.Clone()
+		m.ID.Sequence = n
+		m.CorrelationID = fmt.Sprint("c", n)
+		p.Handle(m)
+		if n%100 == 0 || n == last {
+			p.h.run()
+		}
+	}
+}
+
+// browse searches the queue as an operator does, and finds nothing.
+func (p picker) browse(text string) {
+	p.h.apply(admin.Request{Action: admin.Delete, Queue: p.q,
+		Selector: must.Get(selector.Parse(text))(p.h.t)})
+}
+
+func TestBrowsingOneQueueLeavesAnotherQueueItsIndex(t *testing.T) {
+	const depth = 10_000
+	fetched, browsed := startTwoPickers(t, depth, 2)
+	fetched.pick("JMSCorrelationID = 'c0'", 0)
+	browsed.browse("JMSCorrelationID = 'c0'")
+	if browsed.indexBytes() == 0 {
+		t.Fatal("the browser has no index, although there is room")
+	}
+	fetched.fill("c", depth+1, depth+10) // now the two indexes do not fit
+	browsed.browse("JMSCorrelationID = 'c0'")
+	if read := fetched.pick("JMSCorrelationID = 'c7500'", 7500); read > 1 {
+		t.Errorf("a lookup has read %d messages", read)
+	}
+	must.OK(t, fetched.h.checkAccounts())
+}
+
+func TestOnlyAnIdleIndexGivesWayToTheConsumersOfAnotherQueue(t *testing.T) {
+	first, second := startTwoPickers(t, 30_000, 1)
+	second.consumeWith("d", second.q, 1, "JMSCorrelationID = 'c0'")
+	first.pick("JMSCorrelationID = 'c0'", 0)
+	if first.indexBytes() > 0 || second.indexBytes() == 0 {
+		t.Fatal("an index that is in use has given way")
+	}
+	first.h.advance(2 * time.Minute)
+	first.pick("JMSCorrelationID = 'c0'", 0)
+	if first.indexBytes() == 0 || second.indexBytes() > 0 {
+		t.Error("the idle index has kept its memory")
+	}
+	must.OK(t, first.h.checkAccounts())
+}
+
+func TestBrowsingAQueueLeavesItsConsumersTheirIndex(t *testing.T) {
+	const depth = 5000
+	p := startPicker(t, depth, func(o *Options, _ *policy.Entry) {
+		o.MemoryLimitBytes = 6 * depth * queue.IndexBytesPerEntry // a quarter fits only one index
+	}, nil)
+	p.pick("JMSCorrelationID = 'c0'", 0)
+	p.browse("order = 0")
+	if read := p.pick("JMSCorrelationID = 'c2500'", 2500); read > 1 {
+		t.Errorf("a lookup has read %d messages", read)
+	}
+}

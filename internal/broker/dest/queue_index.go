@@ -1,6 +1,12 @@
 package dest
 
-import "cmp"
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"hopwire/internal/broker/queue"
+)
 
 // The indexes by which selectors search deep queues (see package queue) are charged to the broker's
 // memory, and not to a destination's memoryLimit. They give way before a send has to wait.
@@ -24,12 +30,23 @@ func (h *queueHost) ChargeIndex(bytes int64) bool {
 		return false
 	}
 	r.indexBytes += bytes
+	r.noteIndexed((*Destination)(h), bytes)
 	r.Memory.Add(bytes)
 	r.setEvictionTarget()
 	if bytes < 0 {
 		r.hooks.Flow.SpaceFreed()
 	}
 	return true
+}
+
+func (r *Registry) noteIndexed(d *Destination, bytes int64) {
+	if r.indexed == nil {
+		r.indexed = map[*Destination]int64{}
+	}
+	r.indexed[d] += bytes
+	if r.indexed[d] == 0 {
+		delete(r.indexed, d)
+	}
 }
 
 func (r *Registry) indexesFitWith(bytes int64) bool {
@@ -41,14 +58,42 @@ func (r *Registry) indexesFitWith(bytes int64) bool {
 	return withinShare && r.Memory.Used()+bytes < limit/100*dropIndexesPercent
 }
 
-// dropIndexesIfShort drops all indexes if eviction has left too little memory.
-func (r *Registry) dropIndexesIfShort() {
-	if r.indexBytes == 0 || r.indexesFitWith(0) {
-		return
+// DisplaceIndexes implements queue.Host.
+func (h *queueHost) DisplaceIndexes(bytes int64, rank queue.IndexRank) bool {
+	if rank == queue.IdleIndex {
+		return false
 	}
-	for _, d := range r.order {
-		if d.Queue != nil {
-			d.Queue.DropIndexes()
+	r, self := h.r, (*Destination)(h)
+	lower := int64(0)
+	for d := range r.indexed {
+		if d != self {
+			lower += d.Queue.IndexBytesUpTo(rank - 1)
+		}
+	}
+	if !r.indexesFitWith(bytes - lower) {
+		return false
+	}
+	r.dropIndexesFor(bytes, rank-1, self)
+	return true
+}
+
+// dropIndexesIfShort drops indexes if eviction has left too little memory.
+func (r *Registry) dropIndexesIfShort() {
+	if r.indexBytes > 0 && !r.indexesFitWith(0) {
+		r.dropIndexesFor(0, queue.ConsumedIndex, nil)
+	}
+}
+
+// dropIndexesFor drops indexes up to a rank, the lowest first, until there is room for some more
+// bytes. It leaves those of the queue spared, which may be nil.
+func (r *Registry) dropIndexesFor(bytes int64, highest queue.IndexRank, spared *Destination) {
+	byID := func(a, b *Destination) int { return cmp.Compare(a.ID, b.ID) }
+	queues := slices.SortedFunc(maps.Keys(r.indexed), byID)
+	for rank := range highest + 1 {
+		for _, d := range queues {
+			if d != spared && !r.indexesFitWith(bytes) {
+				d.Queue.DropIndexesUpTo(rank)
+			}
 		}
 	}
 }

@@ -94,11 +94,12 @@ type Registry struct {
 	temps         temps
 	eviction      eviction
 	archives      archives
-	recoveryBytes int64 // kept by topics for retroactive consumers
-	indexBytes    int64 // of the queues' indexes
-	stamp         int64 // see Seniority
-	comparisons   int64 // see Stats
-	expiring      bool  // an expiry scan is running
+	recoveryBytes int64                  // kept by topics for retroactive consumers
+	indexBytes    int64                  // of the queues' indexes
+	indexed       map[*Destination]int64 // the queues with indexes, and their parts of indexBytes
+	stamp         int64                  // see Seniority
+	comparisons   int64                  // see Stats
+	expiring      bool                   // an expiry scan is running
 	expiryTimer   loop.Timer
 
 	handlers    []MessageHandler

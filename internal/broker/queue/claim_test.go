@@ -33,6 +33,7 @@ func (quiet) Refused(*Cursor, *Entry, message.Reason) {}
 func (quiet) Expire(*Queue, *Entry)                   {}
 func (quiet) Deliverable(*Cursor, *Entry) bool        { return true }
 func (quiet) MinIndexed() int64                       { return 1 }
+func (quiet) DisplaceIndexes(int64, IndexRank) bool   { return false }
 func (quiet) ChargeIndex(int64) bool                  { return false }
 func (quiet) BacklogFits() bool                       { return false }
 func (quiet) RaiseMark(s *Cursor, seq uint64)         { s.SetMark(seq + 1000) }

@@ -150,7 +150,7 @@ func (c *Cursor) Rescan() {
 		return
 	}
 	c.queue.cancelCursorRetries(c)
-	c.queue.beginSearch(c.selective)
+	c.queue.beginSearch(c.selective, ConsumedIndex)
 	for l := range int8(listCount) {
 		c.rewindFrom(l, 0)
 	}

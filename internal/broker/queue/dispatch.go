@@ -335,14 +335,25 @@ func (c *Cursor) leavePass() {
 	}
 }
 
+// A pass that has had readAheadAfter entries refused is probably a selector's search of the
+// backlog. It then loads the following entries into the processor's cache, readAhead at a time.
+const (
+	readAhead      = 32
+	readAheadAfter = 8
+)
+
 // runPass offers the entries of one list in order. Cursors that reach a paged-out range wait there,
 // and those beyond it continue.
 func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 	joined := q.startPass(b, l)
+	refused := 0 // entries in a row that no cursor has taken, and that no index has skipped
 	for joined && len(q.ready) > 0 && !budget.Exhausted() {
-		indexed := len(q.indexes) > 0 && l == main
+		indexed, from := len(q.indexes) > 0 && l == main, q.pass.at
 		if indexed && !q.skipRefused(budget) {
 			continue
+		}
+		if q.pass.at != from {
+			refused = 0
 		}
 		e := q.band(b).lists[l].next(q.pass.at)
 		if l == main {
@@ -366,9 +377,17 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 		if q.expired(e) {
 			continue
 		}
+		if refused%readAhead == readAheadAfter {
+			q.touched += q.band(b).lists[l].touchNext(readAhead)
+		}
+		turns := q.turns
 		q.offerToReady(e, now, budget)
 		if q.paused {
 			break
+		}
+		refused++
+		if q.turns != turns {
+			refused = 0
 		}
 		q.pass.at = key + 1
 		if q.pass.restart {

@@ -41,6 +41,8 @@ type index struct {
 	charged      int64                  // number of sequences whose memory is charged
 	firstExpiry  int64                  // the earliest expiration of any entry so far
 
+	use indexUse
+
 	values        *valueList // of all entries, even those without a key; nil until it is needed
 	valuesCharged int64      // in bytes
 }
@@ -131,7 +133,7 @@ func (q *Queue) indexOf(field string) *index {
 
 // beginSearch is called when a cursor or a browser is about to see all pending entries. It creates
 // the indexes that its selectors can use. They are empty, and the search fills them. s may be nil.
-func (q *Queue) beginSearch(s Selective) {
+func (q *Queue) beginSearch(s Selective, rank IndexRank) {
 	if q.expiresOnlyInDispatch { // skipping would keep the expired entries for ever
 		wall := q.env.Wall()
 		q.dropIndexesIf(func(x *index) bool { return x.firstExpiry <= wall })
@@ -153,7 +155,7 @@ func (q *Queue) beginSearch(s Selective) {
 		}
 	}
 	for _, field := range fields {
-		q.useIndex(field, slices.Contains(tested, field), fields)
+		q.useIndex(field, slices.Contains(tested, field), fields, rank)
 	}
 	if len(q.indexes) > maxIndexes {
 		unused := slices.Clone(q.indexes[maxIndexes:])
@@ -163,41 +165,48 @@ func (q *Queue) beginSearch(s Selective) {
 
 // useIndex makes the index of a field the first one. If there is room, it creates the index, or
 // replaces one that lacks the values. The indexes of the fields inUse are never dropped for it.
-func (q *Queue) useIndex(field string, needsValues bool, inUse []string) {
+func (q *Queue) useIndex(field string, needsValues bool, inUse []string, rank IndexRank) {
 	x := q.indexOf(field)
 	if x == nil || (needsValues && x.values == nil) {
 		created := newIndex(field, q.Pending(), needsValues)
-		if q.chargeOverIdle(created.chargedBytes(), inUse) {
+		givesWay := func(other *index) bool {
+			return !slices.Contains(inUse, other.field) && q.rankOf(other) <= rank
+		}
+		if q.chargeOverOthers(created.chargedBytes(), rank, givesWay) {
+			if x != nil {
+				created.use = x.use
+			}
 			q.dropIndexesIf(func(other *index) bool { return other == x })
 			x = created
 		}
 	}
 	if x != nil {
+		q.noteSearch(x, rank)
 		q.indexes = slices.DeleteFunc(q.indexes, func(other *index) bool { return other == x })
 		q.indexes = slices.Insert(q.indexes, 0, x)
 	}
 }
 
-// chargeOverIdle charges memory for an index that is in use. If there is no room, it drops the
-// indexes of other fields than inUse, the one searched longest ago first, provided that this helps.
-func (q *Queue) chargeOverIdle(bytes int64, inUse []string) bool {
+// chargeOverOthers charges memory for an index of some rank. If there is no room, it drops the
+// indexes that give way, the one searched longest ago first, provided that this helps. Otherwise it
+// tries the lower ranks of other queues.
+func (q *Queue) chargeOverOthers(bytes int64, rank IndexRank, givesWay func(*index) bool) bool {
 	if q.host.ChargeIndex(bytes) {
 		return true
 	}
-	idle := slices.DeleteFunc(slices.Clone(q.indexes),
-		func(x *index) bool { return slices.Contains(inUse, x.field) })
+	others := slices.DeleteFunc(slices.Clone(q.indexes), func(x *index) bool { return !givesWay(x) })
 	lacking := bytes
-	for i, x := range slices.Backward(idle) {
+	for i, x := range slices.Backward(others) {
 		lacking -= x.chargedBytes()
 		if lacking <= 0 || q.host.ChargeIndex(lacking) {
 			// The memory of the dropped indexes passes to the new one.
 			q.host.ChargeIndex(min(0, lacking))
 			q.indexes = slices.DeleteFunc(q.indexes,
-				func(other *index) bool { return slices.Contains(idle[i:], other) })
+				func(other *index) bool { return slices.Contains(others[i:], other) })
 			return true
 		}
 	}
-	return false
+	return q.host.DisplaceIndexes(bytes, rank) && q.host.ChargeIndex(bytes)
 }
 
 // DropIndexes frees the memory of the queue's indexes. Its selectors then scan.
@@ -244,24 +253,33 @@ func (q *Queue) extendIndexes(e *Entry) {
 
 // extendIndexesIf is extendIndexes. isNext reports whether e is the first entry from a sequence on.
 func (q *Queue) extendIndexesIf(e *Entry, isNext func(below uint64) bool) {
-	grown := false
+	lacksRoom := false
 	for _, x := range q.indexes {
 		below := &x.indexedBelow[message.BandOf(e.Seq)]
 		if e.Seq == *below || (e.Seq > *below && isNext(*below)) {
 			x.add(e)
 			*below = e.Seq + 1
 		}
-		grown = grown || x.size > x.charged || x.unchargedValueBytes() > 0
+		lacksRoom = !q.chargeGrowth(x, q.host.ChargeIndex) || lacksRoom
 	}
-	if !grown {
-		return
+	if lacksRoom {
+		q.growOverOthers()
 	}
-	// The index of the latest search may take the memory of the others.
-	latest := q.indexes[0]
-	q.chargeGrowth(latest, func(bytes int64) bool {
-		return q.chargeOverIdle(bytes, []string{latest.field})
-	})
-	q.dropIndexesIf(func(x *index) bool { return !q.chargeGrowth(x, q.host.ChargeIndex) })
+}
+
+// growOverOthers charges the growth of each index at the cost of lower ranks, or drops the index.
+// The index of the latest search may also take the memory of its own rank.
+func (q *Queue) growOverOthers() {
+	for i, x := range slices.Clone(q.indexes) {
+		rank := q.rankOf(x)
+		givesWay := func(other *index) bool {
+			return other != x && (q.rankOf(other) < rank || (i == 0 && q.rankOf(other) == rank))
+		}
+		charge := func(bytes int64) bool { return q.chargeOverOthers(bytes, rank, givesWay) }
+		if slices.Contains(q.indexes, x) && !q.chargeGrowth(x, charge) {
+			q.dropIndexesIf(func(other *index) bool { return other == x })
+		}
+	}
 }
 
 func (x *index) unchargedValueBytes() int64 {

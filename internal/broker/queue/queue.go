@@ -35,6 +35,9 @@ type Host interface {
 	// ChargeIndex charges memory for indexes, or releases it if bytes is negative. It returns false,
 	// and charges nothing, if there is no room.
 	ChargeIndex(bytes int64) bool
+	// DisplaceIndexes drops indexes of other queues, below some rank, until there is room for that
+	// many bytes. If that is impossible, it drops none and returns false.
+	DisplaceIndexes(bytes int64, rank IndexRank) bool
 	// BacklogFits reports whether all entries could be in memory without any eviction.
 	BacklogFits() bool
 }
@@ -68,6 +71,7 @@ type Queue struct {
 	taken                 map[uint64]bool
 	anyDeleted            bool  // some value in taken is true
 	reading               bool  // a page read is in progress
+	touched               byte  // see entryList.touchNext
 	sideReads             int   // side reads in progress; see BeginSideRead
 	heldCount             int   // number of held entries; each is in a held list of its band
 	resident              int64 // bytes of the entries in memory, pending or held
@@ -482,7 +486,7 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 		c.addPriorityBands()
 	}
 	c.selective, _ = sub.(Selective)
-	q.beginSearch(c.selective)
+	q.beginSearch(c.selective, ConsumedIndex)
 	if len(q.cursors) == 0 {
 		q.absences.end(q.env.Mono(), q.Len())
 	}

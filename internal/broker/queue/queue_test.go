@@ -50,6 +50,9 @@ func (*testHost) Refused(*Cursor, *Entry, message.Reason) {}
 
 func (*testHost) MinIndexed() int64 { return 2 }
 func (*testHost) BacklogFits() bool { return false }
+
+func (*testHost) DisplaceIndexes(int64, IndexRank) bool { return false }
+
 func (h *testHost) ChargeIndex(bytes int64) bool {
 	if bytes > 0 && h.indexBytes+bytes > h.indexRoom {
 		return false

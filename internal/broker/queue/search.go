@@ -180,7 +180,7 @@ func (v *Browser) Select(s Selective) {
 	v.lookup = nil
 	if s != nil && s.Lookup() != nil {
 		v.lookup = s.Lookup()
-		v.queue.beginSearch(s)
+		v.queue.beginSearch(s, BrowsedIndex)
 	}
 }
 

@@ -121,45 +121,60 @@ var scalarBytes = [...]uint8{primitive.CodeNull: 0, primitive.CodeBool: 1, primi
 // short strings. For any other map, and for a very large one, it appends nothing, but the result
 // keeps the capacity that it has gained.
 func appendOffsets(to []propertyOffsets, raw []byte) []propertyOffsets {
-	const countBytes, lengthBytes = 4, 2
+	const countBytes = 4
 	if len(raw) < countBytes || len(raw) > math.MaxUint16 {
 		return to
 	}
-	all, at := to, countBytes
-	for n := binary.BigEndian.Uint32(raw); n > 0; n-- {
-		if n > maxUsualProperties || at+lengthBytes > len(raw) {
-			return all[:len(to)]
-		}
+	count := binary.BigEndian.Uint32(raw)
+	if count > maxUsualProperties {
+		return to
+	}
+	all := slices.Grow(to, int(count))[:len(to)+int(count)]
+	if !findOffsets(all[len(to):], raw, countBytes) {
+		return all[:len(to)]
+	}
+	return all
+}
+
+// findOffsets fills in the offsets of the entries from a position on, and reports whether those are
+// all usual and complete. A selector that searches a backlog spends much of its time here, so the
+// loop neither appends nor makes slices.
+func findOffsets(offsets []propertyOffsets, raw []byte, at uint) bool {
+	const lengthBytes = 2
+	size := uint(len(raw))
+	for i := range offsets {
 		nameAt := at + lengthBytes
-		codeAt := nameAt + int(binary.BigEndian.Uint16(raw[at:]))
-		if codeAt >= len(raw) {
-			return all[:len(to)]
+		if nameAt > size {
+			return false
 		}
+		codeAt := nameAt + (uint(raw[at])<<8 | uint(raw[at+1]))
+		if codeAt >= size {
+			return false
+		}
+		offsets[i] = propertyOffsets{name: uint16(nameAt), code: uint16(codeAt)}
 		at = codeAt + 1
 		switch code := primitive.Code(raw[codeAt]); {
 		case int(code) < len(scalarBytes):
-			at += int(scalarBytes[code])
-		case code == primitive.CodeString && at+lengthBytes <= len(raw):
-			at += lengthBytes + int(binary.BigEndian.Uint16(raw[at:]))
+			at += uint(scalarBytes[code])
+		case code == primitive.CodeString && at+lengthBytes <= size:
+			at += lengthBytes + (uint(raw[at])<<8 | uint(raw[at+1]))
 		default:
-			return all[:len(to)]
+			return false
 		}
-		if at > len(raw) {
-			return all[:len(to)]
-		}
-		all = append(all, propertyOffsets{name: uint16(nameAt), code: uint16(codeAt)})
 	}
-	return all
+	return at <= size
 }
 
 // usualProperty is a quick primitive.LookupProperty. isUsual is false without offsets, and for a
 // name or a text beyond ASCII.
 func usualProperty(raw []byte, offsets []propertyOffsets, name string) (v Value, isUsual bool) {
-	if len(offsets) == 0 || !primitive.ASCII(name) {
+	if len(offsets) == 0 || name == "" || !primitive.ASCII(name) {
 		return v, false
 	}
 	for _, at := range slices.Backward(offsets) { // the last entry with a name counts
-		if int(at.code-at.name) == len(name) && string(raw[at.name:at.code]) == name {
+		// Comparing the first byte saves most calls for the comparison of the rest.
+		isSimilar := int(at.code-at.name) == len(name) && raw[at.name] == name[0]
+		if isSimilar && string(raw[at.name:at.code]) == name {
 			return decodeUsual(primitive.Code(raw[at.code]), raw[at.code+1:])
 		}
 	}
