@@ -345,7 +345,14 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 func (c *Connection) answerDestinationInfo(info *message.DestinationInfo, err error) {
 	isNewTemp := err == nil && info.Op == message.AddDestination && info.Destination.IsTemp()
 	if isNewTemp && c.b.rt.Roaming && info.ResponseRequired && !c.conn.IsBridge {
-		c.b.network.WhenKnown(func(bool) { c.conn.Answer(info, nil) })
+		d := c.b.dests.Find(info.Destination)
+		isOnlyHere := d != nil && d.Temp.Peer == ""
+		c.b.network.WhenKnown(func(incomplete bool) {
+			if isOnlyHere {
+				d.IsKnown = !incomplete
+			}
+			c.conn.Answer(info, nil)
+		})
 		return
 	}
 	c.conn.Answer(info, err)

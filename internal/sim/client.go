@@ -353,10 +353,21 @@ func (c *Client) Temp() message.Destination { return c.TempOf(message.TempQueue)
 
 // TempOf creates a temporary destination of the given kind.
 func (c *Client) TempOf(k message.Kind) message.Destination {
-	c.numbers++
-	d := message.Destination{Kind: k, Name: fmt.Sprintf("%s:%d", c.id, c.numbers)}
+	d := c.nextTemp(k)
 	c.RestoreTemp(d)
 	return d
+}
+
+// ConfirmedTempOf is TempOf as a JMS client does it. It calls then with the broker's answer.
+func (c *Client) ConfirmedTempOf(k message.Kind, then func(message.Destination, error)) {
+	d := c.nextTemp(k)
+	c.request(&message.DestinationInfo{Connection: c.id, Destination: d, Op: message.AddDestination},
+		func(err error) { then(d, err) })
+}
+
+func (c *Client) nextTemp(k message.Kind) message.Destination {
+	c.numbers++
+	return message.Destination{Kind: k, Name: fmt.Sprintf("%s:%d", c.id, c.numbers)}
 }
 
 // RestoreTemp creates a temporary destination again, as the failover transport does.

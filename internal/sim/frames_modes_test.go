@@ -62,8 +62,8 @@ func (m meshMode) start(t *testing.T, size int) *script.Script {
 var localRequest = everydayStep{name: "request on one broker",
 	once: "sub b0 NEAR as NEAR reply", step: "converse b0 NEAR anonymous as N$ confirmed"}
 
-// A step whose frames grew with the square of the brokers would cost each other broker at least five
-// frames more in the last mesh than in the first. With -v, the test prints the frames by kind.
+// A step whose frames grew with the square of the brokers would cost each other broker at least
+// five frames more in the last mesh than in the first. With -v, the test prints the frames by kind.
 func TestFramesForEachBrokerDoNotGrowWithTheMesh(t *testing.T) {
 	sizes := []int{3, 5, 8}
 	for _, mode := range meshModes {

@@ -63,7 +63,8 @@ var everydaySteps = []everydayStep{
 		step: "sub b0 O anonymous as O poll=1h; close O"},
 	{name: "send to a consumer that polls", maxFrames: budget{4, 4, 4},
 		once: "sub b0 POLLED anonymous as Z poll=50ms", step: "send b1 POLLED as P1"},
-	{name: "request", maxFrames: budget{16, 70, 142},
+	// With more than 16 peers, the consumer needs a broadcast of its own after that of its queue.
+	{name: "request", maxFrames: budget{16, 70, 188},
 		once: "sub b1 ASK as R reply", step: "converse b0 ASK anonymous as A$ confirmed"},
 	{name: "MQTT visit", maxFrames: budget{12, 66, 138},
 		step: "connect b0 as D$ clean; filter D$ d/$; disconnect D$"},

@@ -195,7 +195,7 @@
 //	converse a q.requests as CA [n=3] [topic] [wait=1s] [tries] [confirmed]
 //	    Sends requests one at a time, each with a new temporary queue or topic that it deletes
 //	    afterwards. With tries, the command is skipped while the broker is down. With confirmed, each
-//	    consumer asks for a confirmation, as a JMS client does.
+//	    destination and each consumer asks for a confirmation, as a JMS client does.
 //	watch a topic://ActiveMQ.Advisory.Queue as W [show=(property,…)]
 //	    Prints each message when it arrives.
 //	tail a q.orders as T [selector=(…)] [user=NAME] [stalled]

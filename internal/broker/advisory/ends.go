@@ -83,7 +83,10 @@ func (p *Publisher) sendEnds(peer message.BrokerID) {
 }
 
 func (p *Publisher) sendAllEnds() {
-	for _, peer := range p.ends.peers {
+	peers := p.ends.peers
+	p.ends.peers = nil // Sending may close a connection, whose ends then need a new timer.
+	loop.Stop(&p.ends.timer)
+	for _, peer := range peers {
 		p.sendEnds(peer)
 	}
 }

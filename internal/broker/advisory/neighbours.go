@@ -16,14 +16,21 @@ import (
 // Under a consumerTTL of 1, the command also lists the brokers whose consumers the sender hears of
 // directly. A wrong list cannot affect a message, because the sender uses the repeated consumers
 // only to explain why a message waits (TTL_CONSUMER). So the command needs no trusted link.
+//
+// On a link that routes, the command lists all other Hopwire peers of the sender. A wrong list can
+// only shorten a wait for the sender's own side of the network; see HasOnlyNeighbours.
 
-// hearsCommand has a sorted JSON list of broker ids.
-const hearsCommand = "hears"
+const (
+	// hearsCommand has a sorted JSON list of broker ids.
+	hearsCommand = "hears"
+	// manyPeers replaces the ids in the list that a hub sends on a link that routes.
+	manyPeers message.BrokerID = "*"
+)
 
 // neighbours has the hearsCommands that this broker has sent and received.
 type neighbours struct {
 	sent, received map[*channels.Link][]message.BrokerID
-	hasSentIDs     bool // some list in sent is not empty
+	hasSentIDs     bool // some list in sent has an id
 
 	// spared has the peers that have sent the command on each of their bridges.
 	spared map[message.BrokerID]sparedPeer
@@ -54,6 +61,9 @@ func (n *neighbours) isSpared(peer message.BrokerID) bool {
 func (p *Publisher) listenToNeighbours() {
 	p.channels.Handle(hearsCommand, p.onHears)
 	p.channels.Opened.Add(func(l *channels.Link) {
+		for _, d := range p.dests.Temps() {
+			d.IsKnown = false // The new link has yet to advertise it.
+		}
 		p.reviewSpared(l.Peer)
 		p.sendHears(l)
 		p.renewHears()
@@ -90,7 +100,7 @@ func (p *Publisher) sendHears(l *channels.Link) {
 		return
 	}
 	n, list := &p.neighbours, p.heardBeside(l)
-	n.hasSentIDs = n.hasSentIDs || len(list) > 0
+	n.hasSentIDs = n.hasSentIDs || (len(list) > 0 && list[0] != manyPeers)
 	if before, wasSent := n.sent[l]; wasSent && slices.Equal(before, list) {
 		return
 	}
@@ -99,21 +109,44 @@ func (p *Publisher) sendHears(l *channels.Link) {
 	l.Send(hearsCommand, string(body))
 }
 
-// heardBeside returns the other peers whose bridges serve every destination that a link's bridge
-// serves. A hub lists nobody, because each change would cost it the square of its links.
+// heardBeside returns the list for a link. Under a TTL, it has the other peers whose bridges serve
+// every destination that the link's bridge serves. A hub lists nobody, because each change would
+// cost it the square of its links.
 func (p *Publisher) heardBeside(l *channels.Link) []message.BrokerID {
 	list := []message.BrokerID{}
-	if l.Terms.Routed || p.channels.HasManyLinks() {
-		return list
+	ofHub := list
+	if l.Terms.Routed {
+		ofHub = []message.BrokerID{manyPeers}
+	}
+	if p.channels.HasManyLinks() {
+		return ofHub
 	}
 	for _, other := range p.channels.All() {
-		if other.Forwards && other.Peer != l.Peer && includesAll(&other.Terms, &l.Terms) {
+		isListed := l.Terms.Routed || (other.Forwards && includesAll(&other.Terms, &l.Terms))
+		if isListed && other.Peer != l.Peer && !slices.Contains(list, other.Peer) {
 			list = append(list, other.Peer)
+		}
+		if len(list) > network.HubLinks {
+			return ofHub
 		}
 	}
 	slices.Sort(list)
-	list = slices.Compact(list)
-	return list[:min(len(list), network.HubLinks)]
+	return list
+}
+
+// HasOnlyNeighbours implements roaming.Advisories.
+func (p *Publisher) HasOnlyNeighbours() bool {
+	isFurther := func(id message.BrokerID) bool { return !p.channels.Has(id) }
+	for _, l := range p.channels.All() {
+		others := p.neighbours.received[l]
+		// A peer with other peers might get this broker's temporary destinations only through those.
+		hearsAll := len(others) == 0 || p.channels.Lists(l.Peer, p.rt.ID)
+		if !l.Terms.Routed || !p.neighbours.isSpared(l.Peer) || !hearsAll ||
+			slices.ContainsFunc(others, isFurther) {
+			return false
+		}
+	}
+	return true
 }
 
 // includesAll reports whether a connector certainly includes all that another connector includes.

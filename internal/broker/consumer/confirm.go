@@ -14,6 +14,8 @@ type Network interface {
 	// WhenKnown calls done when the other brokers know this broker's consumers. incomplete means that
 	// a broker has not answered in time.
 	WhenKnown(done func(incomplete bool))
+	// HasOnlyNeighbours reports whether all other brokers hear this broker's advisories themselves.
+	HasOnlyNeighbours() bool
 	// Fetch asks the other brokers to forward a message of the given queues. It calls done, perhaps
 	// before it returns, when each has forwarded a message, has none, or has timed out. A non-nil only
 	// limits the fetch to those neighbours and the brokers behind them.
@@ -37,12 +39,27 @@ func (c *Consumer) awaitsNetwork() bool {
 			(name.Kind == message.Queue && c.m.dests.IsFedWithoutConsumer(name, c.info.Selector))
 		return isLasting && c.m.network.Joined()
 	}
+	if c.ownsKnownQueue() {
+		return false
+	}
 	return slices.ContainsFunc(c.members, func(d message.Destination) bool {
 		if d.Kind == message.Queue {
 			return len(c.m.dests.Virtual().Sources(d)) > 0
 		}
 		return !d.IsAdvisory()
 	})
+}
+
+// ownsKnownQueue reports whether the consumer reads its connection's temporary queue, and every
+// other broker already has a stand-in, which keeps the replies until it hears of the consumer.
+// Beyond the neighbours, only the route to the consumer creates the stand-in.
+func (c *Consumer) ownsKnownQueue() bool {
+	if c.info.Destination.Kind != message.TempQueue {
+		return false
+	}
+	d := c.m.dests.Find(c.info.Destination)
+	return d != nil && d.IsKnown && d.Temp.Owner == c.conn && !d.Temp.OwnerHasLeft &&
+		d.Temp.Peer == "" && len(d.Bridges) == 0 && c.m.network.HasOnlyNeighbours()
 }
 
 // confirmWhenKnown answers the consumer's client when the other brokers know the consumer, and its

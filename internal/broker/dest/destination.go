@@ -43,7 +43,8 @@ type Destination struct {
 	// Expected means that the configuration or a subscriber has named it, and not only senders.
 	Expected bool
 	// IsKnown means that the other brokers have confirmed since the start that they know this durable
-	// subscription, or this queue of a virtual topic with its cached selectors.
+	// subscription, or this queue of a virtual topic with its cached selectors. For a temporary
+	// destination, it means that they have confirmed its creation, and that no link has opened since.
 	IsKnown bool
 	// IsSharedCopy marks a virtual topic's queue that collects for a consumer of another broker.
 	// IsOrphanedCopy marks one that did so until the queue was deleted on that broker.

@@ -206,12 +206,8 @@ func (s *Script) converse(l line) error {
 		refused = func(err error) { s.printf("%s is refused: %v", l.as(), err) }
 	}
 	var next func()
-	next = func() {
-		if left--; left < 0 {
-			return
-		}
+	ask := func(temp message.Destination) {
 		var replies *sim.Consumer
-		temp := c.TempOf(kind)
 		end := func() {
 			if !replies.Closed() {
 				replies.Close()
@@ -227,6 +223,20 @@ func (s *Script) converse(l line) error {
 		x.s = replies
 		s.sendNext(c, sim.MessageSpec{To: to, ReplyTo: temp}, 1, 0)
 		s.w.After(timeout, end)
+	}
+	next = func() {
+		left--
+		switch {
+		case left < 0:
+		case refused == nil:
+			ask(c.TempOf(kind))
+		default:
+			c.ConfirmedTempOf(kind, func(temp message.Destination, err error) {
+				if err == nil {
+					ask(temp)
+				}
+			})
+		}
 	}
 	next()
 	return nil

@@ -94,6 +94,9 @@ type Advisories interface {
 	WhenAdvertised(peer message.BrokerID, f func())
 	// SentToSpoke counts the advisories sent to a peer, if the peer is a spoke: it has no other peer.
 	SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bool)
+	// HasOnlyNeighbours reports whether every Hopwire broker of the network is known to hear this
+	// broker's advisories itself.
+	HasOnlyNeighbours() bool
 }
 
 type broadcasts struct {
@@ -137,6 +140,9 @@ func (w *Network) WhenKnown(done func(incomplete bool)) {
 		})
 	})
 }
+
+// HasOnlyNeighbours implements consumer.Network.
+func (w *Network) HasOnlyNeighbours() bool { return w.broadcasts.advisories.HasOnlyNeighbours() }
 
 // Spread has each other broker execute a client's request, which is JSON. as is the client, or nil
 // if this broker has no authorization. If madeAt is not 0, it is the request's time in ms since
