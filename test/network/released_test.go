@@ -78,6 +78,8 @@ var released = []string{
 	`hopwire/4 connectors? …`,
 	`hopwire/4 connectors-since #`,
 	`hopwire/4 connector {"from":"ID:x","to":"ID:c","dialled":true,"version":#,"terms":{…}}`,
+	`hopwire/4 hears []`,
+	`hopwire/4 hears ["ID:b"]`,
 	`hopwire/4 role spoke`,
 	`hopwire/4 role guarded`,
 	`hopwire/4 role relay`,

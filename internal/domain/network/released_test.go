@@ -119,6 +119,8 @@ func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 		{fmt.Sprint(BucketOf("group")), "197"},
 		{RetainedOnlyProperty, "hopwireRetainedOnly"},
 		{InactiveProperty, "hopwireInactive"},
+		{fmt.Sprintf("%s %[2]T %[2]d", AgeProperty(0).Name, AgeProperty(time.Second).Value),
+			"hopwireAge int64 1000"},
 	} {
 		if c.got != c.want {
 			t.Errorf("got %s, want %s", c.got, c.want)
