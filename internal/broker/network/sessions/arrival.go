@@ -35,7 +35,9 @@ type arrival struct {
 	s       *session
 	since   time.Duration
 	holders map[message.BrokerID]roaming.Route // the brokers that have sent session states
-	end     loop.Timer                         // ends the detection of duplicate handovers
+	// onlyKept has the holders whose session states were all about kept messages.
+	onlyKept map[message.BrokerID]bool
+	end      loop.Timer // ends the detection of duplicate handovers
 	// stored is the session's latest connect time that is known to be durable.
 	stored roaming.ConnectTime
 
@@ -53,7 +55,8 @@ type arrival struct {
 
 func (s *session) arrive() *arrival {
 	if s.arrival == nil {
-		s.arrival = &arrival{s: s, since: s.t.rt.Mono(), holders: map[message.BrokerID]roaming.Route{}}
+		s.arrival = &arrival{s: s, since: s.t.rt.Mono(), holders: map[message.BrokerID]roaming.Route{},
+			onlyKept: map[message.BrokerID]bool{}}
 	}
 	return s.arrival
 }
@@ -67,7 +70,10 @@ func (s *session) resumeArrival(states []*sessionState) {
 	a := s.arrive()
 	a.successors()
 	for _, st := range states {
-		a.holders[st.from.Broker()] = st.from
+		from := st.from.Broker()
+		wasOnlyKept, isKnown := a.onlyKept[from]
+		a.onlyKept[from] = st.isKept() && (wasOnlyKept || !isKnown)
+		a.holders[from] = st.from
 	}
 	s.t.rt.Soon(func() { // after the caller has stored the session
 		a.whenStored(func() {
@@ -152,6 +158,7 @@ func (a *arrival) pull(from roaming.Route, p *pull) {
 	s := a.s
 	p.ConnectTime = s.header.ConnectTime
 	p.To = a.successors()
+	p.IsForKept = s.t.isMQTT() && a.onlyKept[from.Broker()]
 	p.Ended = map[string]roaming.ConnectTime{}
 	s.client.completePull(p, from)
 	for filter := range p.To {

@@ -10,6 +10,8 @@ import (
 // the pull lacks other filters, the session is divided: it hands over only the named filters, and
 // goes on collecting for the rest. When the handover is over, it is an ordinary session again.
 //
+// A session is also divided by a pull that is only meant for the messages kept for a neighbour.
+//
 // A divided session is never stored as Taken. A release without previews therefore moves the rest
 // of its filters too, and does not take them for unsubscribed.
 
@@ -61,7 +63,9 @@ func (s *session) onPull(p *pull, from roaming.Route) {
 	if s.departure == nil || p.ConnectTime != h.Follows { // the client has returned, or moved on
 		return
 	}
-	h.Divided = h.Divided && slices.ContainsFunc(s.Subscriptions(), p.leavesBehind)
+	// The successor may not know this session's filters yet. A stand-in has no filters of its own.
+	isUnknown := p.IsForKept && !h.Taken && !h.Partial
+	h.Divided = (h.Divided || isUnknown) && slices.ContainsFunc(s.Subscriptions(), p.leavesBehind)
 	s.departure.onPull(p, from)
 }
 

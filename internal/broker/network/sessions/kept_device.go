@@ -202,7 +202,7 @@ func (s *Device) takeKeptFilters(kept []*sessionState, hasNew bool) (added []*Su
 func (s *Device) addKeptFilters(st *sessionState) (added []*Subscription) {
 	h := &s.header
 	// If this session has merged the listed one, the client has unsubscribed any filter missing here.
-	if st.ConnectTime <= h.Merged && (st.Taken || !h.Adopted || !h.Partial) {
+	if max(st.ConnectTime, someTime) <= h.Merged && (st.Taken || !h.Adopted || !h.Partial) {
 		return nil
 	}
 	for _, sub := range st.Subscriptions {

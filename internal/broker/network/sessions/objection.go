@@ -98,10 +98,12 @@ func (t *table) isCutOffOn(topic string) bool {
 	})
 }
 
+func (s *session) mayHoldRepeats() bool { return s.header.HasRepeats && !s.isEmpty() }
+
 // hasOwnObjection reports whether the session must stay unsettled by what this broker knows:
 // another broker may have a copy of the session, or a message can still come twice.
 func (s *session) hasOwnObjection() bool {
-	if s.header.HasRepeats && !s.isEmpty() {
+	if s.mayHoldRepeats() {
 		return true
 	}
 	if s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
@@ -153,6 +155,9 @@ func (h *history) askLater() {
 	h.asking = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
 		h.asking = nil
 		h.askLater()
+		if s.conn == nil && s.mayHoldRepeats() && len(s.previews.all) == 0 {
+			return // no echo can settle the session before its client has taken those messages
+		}
 		asked := h.asking
 		s.previews.all = nil // the sessions that still exist answer the claim with new ones
 		echoed := func(incomplete bool) {

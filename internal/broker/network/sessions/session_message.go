@@ -127,6 +127,9 @@ type sessionState struct {
 
 func (st *sessionState) isOwn() bool { return st.from.Path == nil }
 
+// isKept reports whether the state was made from listings, and describes no session of its broker.
+func (st *sessionState) isKept() bool { return len(st.Sources) > 0 && st.Sources[0].Kept }
+
 func (st *sessionState) topics() (all []string) {
 	for _, sub := range st.Subscriptions {
 		all = append(all, sub.Topic)
@@ -161,6 +164,9 @@ type pull struct {
 	Only   *source `json:"only,omitempty"`
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
+	// IsForKept means that the successor has merged no session state of the receiver, but only its kept
+	// messages. The client has therefore not unsubscribed the filters that To lacks.
+	IsForKept bool `json:"forKept,omitempty"`
 	// Ended says when the client last unsubscribed the filters in To that it has subscribed again,
 	// and those of the receiver's preview.
 	Ended map[string]roaming.ConnectTime `json:"ended,omitempty"`
