@@ -30,6 +30,14 @@ func givesBack(cmd message.Command) bool {
 	return false
 }
 
+// noteBranch is for a client that ends an XA branch while its broker stops. Its transaction manager
+// then decides what becomes of the stint's messages, and the stop does not.
+func (s *session) noteBranch(cmd message.Command) {
+	if _, isOfBranch := cmd.(*message.TransactionInfo); isOfBranch && s.end.stint != nil {
+		s.end.stint.cutOff = false
+	}
+}
+
 // cutOffStints is called when the core begins to stop, or crashes.
 func (p *process) cutOffStints() {
 	for _, e := range p.ends {

@@ -263,6 +263,7 @@ func (s *session) receive(cmd message.Command) {
 		}
 	}
 	if givesBack(cmd) {
+		s.noteBranch(cmd)
 		s.endStint()
 	}
 	if s.run == 0 {
