@@ -115,6 +115,7 @@ func (t *Devices) followLogin(c *roaming.Claim) {
 	isHarmless := !t.access.Enabled() && (s.header.isMarked() || t.outlivesBrokers())
 	if hasResumed || isHarmless {
 		s.header.Login = c.Login
+		s.announceChange() // a neighbour may have to adopt the session
 	}
 }
 

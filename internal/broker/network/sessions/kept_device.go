@@ -117,6 +117,9 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 		h.Merged = 0 // the neighbours have merged their parts, but the device has not moved
 	}
 	present = s.succeed(cl, resumed)
+	if before.Adopted && h.Login != before.Login {
+		s.flagBacklog() // no claim of this user has reached the session, wherever the device consumed
+	}
 	if resumed && (h.Login != before.Login || h.Expiry != before.Expiry) {
 		s.announceChange()
 	}
