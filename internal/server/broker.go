@@ -85,7 +85,7 @@ type Broker struct {
 	failed         chan error    // receives the first failure of the store or the temp store
 	deposed        chan struct{} // closed when the master of a group has lost that role
 	events         *eventlog.Log
-	recent         eventlog.Recent
+	recent         *eventlog.Recent
 	history        *recording
 	lapses         *lapses
 	machine        *machine.Meter
@@ -128,7 +128,8 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	b.connectorTable.b = b
 	b.spokeTable.b = b
 	b.reloader = reloader{b: b, started: s.config, last: c, lastValid: &s.reloaded}
-	b.log = b.recent.Tee(s.options.Log.With("broker", c.Name))
+	b.recent = &s.recent
+	b.log = s.options.Log.With("broker", c.Name)
 	b.log.Info("starting", "version", Version, "pid", pid, "file", s.File())
 	if limit, err := transport.RaiseOpenFiles(); err != nil {
 		b.log.Warn("the limit of open files cannot be raised", "limit", limit, "error", err)
@@ -202,7 +203,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	}
 	b.lapses.openFile()
 	b.tempStore = s.openTempStore(c, fatal)
-	b.started, b.history = time.Now(), b.newRecording(slave.sawMaster, historyCopied)
+	b.started, b.history = time.Now(), b.newRecording(slave, historyCopied)
 	if err := b.assemble(st, id, fatal); err != nil {
 		b.closeManagementPorts()
 		return errors.Join(err, st.Close())

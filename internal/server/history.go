@@ -37,17 +37,24 @@ func historyFile(p *config.Persistence) string {
 }
 
 // newRecording begins the timeline of a broker that has opened its store.
-func (b *Broker) newRecording(failover bool, copied <-chan struct{}) *recording {
+func (b *Broker) newRecording(slave *slave, copied <-chan struct{}) *recording {
 	if b.options.NoHistory {
 		return nil
 	}
 	r := &recording{Recorder: history.New(historyFile(&b.config.Persistence), b.log),
 		group: rungroup.New(context.Background()), copied: copied}
-	if failover {
-		r.note(operate.Incident{Kind: operate.Failover, Text: "this broker became the master"})
-	} else {
-		r.note(operate.Incident{Kind: operate.BrokerStarted, Text: "version " + Version})
+	// The next master continues this history, in which "this broker" would mean the wrong member.
+	r.Member, r.PreviousMaster = slave.takeover()
+	incident := operate.Incident{Kind: operate.BrokerStarted, Text: "version " + Version}
+	switch {
+	case slave.sawMaster && r.Member != "":
+		incident = operate.Incident{Kind: operate.Failover, Text: r.Member + " became the master"}
+	case slave.sawMaster:
+		incident = operate.Incident{Kind: operate.Failover, Text: "this broker became the master"}
+	case r.Member != "":
+		incident.Text += ", with " + r.Member + " as the master"
 	}
+	r.note(incident)
 	return r
 }
 
@@ -75,6 +82,9 @@ func (r *recording) start(source history.Source) {
 // stop records the broker's stop, and returns at once.
 func (r *recording) stop(why string) {
 	if r != nil {
+		if r.Member != "" {
+			why = r.Member + ": " + why
+		}
 		r.NoteStop(why)
 		r.group.Stop()
 	}

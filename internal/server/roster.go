@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/network"
@@ -120,7 +121,25 @@ func (mg *management) awayPeers() []survey.Peer {
 		func(p survey.Peer) bool { return mg.b.core.KnownPeer(p.ID).State == network.PeerRetired })
 	for i := range peers {
 		peers[i].FeedDown = true
-		peers[i].NotAsked += "; start it, or if it is gone for good, run hopwire retire " + peers[i].Name
+		peers[i].NotAsked += "; " + mg.fixForAway(&peers[i])
 	}
 	return peers
+}
+
+// fixForAway advises no retirement of a peer that is away only because a connector was stopped. It
+// runs on the loop.
+func (mg *management) fixForAway(p *survey.Peer) string {
+	start := func(broker, connector string) string {
+		return "its network connector was stopped, so run hopwire connector start --broker " +
+			advice.Argument(broker) + " " + advice.Argument(connector)
+	}
+	if f, has := mg.farewells[p.Name]; has && f.Cause == operate.ConnectorStopped {
+		return start(p.Name, f.Connector)
+	}
+	for _, c := range mg.b.connectors {
+		if !c.config.started && c.History().LastPeer == p.ID {
+			return start(mg.b.config.Name, c.config.Name)
+		}
+	}
+	return "start it, or if it is gone for good, run hopwire retire " + p.Name
 }

@@ -73,8 +73,8 @@ type Setup struct {
 	beside  []string // store directories of the brokers in this process
 	// reloaded is the latest valid content of the file that a broker of this Setup has read, or nil.
 	reloaded atomic.Pointer[Setup]
-	// recent is the log for a report. Unlike Broker.recent, it has the lines of the store and of the
-	// slave, and outlasts a change of the role.
+	// recent is the log for the API's events and for a report. It has the lines of the store and of
+	// the slave too, and outlasts a change of the role.
 	recent eventlog.Recent
 	// keptJMX is the JMX port between two brokers of this Setup; see JMXOptions.KeepOpen.
 	keptJMX atomic.Pointer[jmxPort]

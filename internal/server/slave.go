@@ -57,9 +57,11 @@ type slave struct {
 	fileError string
 	// sawMaster means that another broker was the master during the wait, so its end is a failover.
 	sawMaster bool
-	dial      persistence.MemberDialer  // set before the first view
-	member    replicated.Recoverer      // the same
-	relayed   map[*relayedConn]struct{} // the open connections to the master
+	// otherMaster is the address of the latest other member that was the master, or "".
+	otherMaster string
+	dial        persistence.MemberDialer  // set before the first view
+	member      replicated.Recoverer      // the same
+	relayed     map[*relayedConn]struct{} // the open connections to the master
 }
 
 func newSlave(ctx context.Context, s *Setup, stop func()) *slave {
@@ -96,6 +98,9 @@ func (x *slave) follow(view *member.Status) {
 	x.mu.Lock()
 	old, over := x.view, x.over
 	x.view = view
+	if view.Master != "" && view.Master != view.Address && !over {
+		x.otherMaster = view.Master
+	}
 	if masterOf(view) != masterOf(old) {
 		x.endRelays(lastAnswerTime)
 	}
@@ -152,6 +157,17 @@ func (x *slave) noteFileError(line string) (changed bool) {
 	changed = x.fileError != line
 	x.fileError = line
 	return changed
+}
+
+// takeover returns the addresses of this member and of the master before it. Both are "" without a
+// replicated group.
+func (x *slave) takeover() (own, previous string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.view == nil {
+		return "", ""
+	}
+	return x.view.Address, x.otherMaster
 }
 
 func (x *slave) waitsForLock() bool {

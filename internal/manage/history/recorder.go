@@ -19,6 +19,9 @@ const minJump = 10 * time.Second
 
 // Recorder keeps the history of one broker. Note and Query may be called from any goroutine.
 type Recorder struct {
+	// Member and PreviousMaster are addresses in a replicated group, or "". Set them before Run.
+	Member, PreviousMaster string
+
 	timeline timeline
 	loaded   chan struct{} // closed when the file has been read
 
@@ -85,11 +88,19 @@ func (r *Recorder) load() {
 	switch {
 	case !isUnfinished:
 	case !isCopy:
-		r.noteCrash(lastMs, ownCrashText)
+		r.noteCrash(lastMs, about(r.Member, ownCrashText))
 	case time.Since(time.UnixMilli(lastMs)) <= maxTakeover:
-		r.noteCrash(lastMs, "this is the last sample of the previous master; it was probably killed,"+
-			" or its machine or its network failed")
+		r.noteCrash(lastMs, about(r.PreviousMaster, "this is the last sample of the previous master;"+
+			" it was probably killed, or its machine or its network failed"))
 	}
+}
+
+// about puts the address of a member, which may be "", before a text.
+func about(member, text string) string {
+	if member == "" {
+		return text
+	}
+	return member + ": " + text
 }
 
 const ownCrashText = "this is its last stored sample; it was probably killed, or its machine failed"
