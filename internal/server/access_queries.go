@@ -156,3 +156,6 @@ func setHTTPRole(u *operate.User, login *web.Login) {
 	u.Groups = slices.DeleteFunc(u.Groups,
 		func(group string) bool { return !slices.Contains(known, group) })
 }
+
+// PermissionStamp implements operate.Access for an administrator. The guard answers for all others.
+func (b *Broker) PermissionStamp(context.Context) (string, error) { return "admin", nil }

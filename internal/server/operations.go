@@ -81,7 +81,7 @@ func (mg *management) Apply(ctx context.Context, r operate.MessageRequest,
 	}
 	result, err := mg.scan(ctx, request,
 		func(x admin.Listed) bool { return matcher.MatchesStored(x.Message) }, progress)
-	if result != nil {
+	if result != nil && r.Position == "" { // the request with Begin has counted them for all steps
 		result.Unreadable = matcher.Unreadable
 	}
 	return result, err
@@ -202,6 +202,10 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	out.IncludeDelivered = r.IncludeDelivered
 	out.Force = r.Force
 	out.DryRun = r.DryRun
+	out.Begin = r.Begin
+	if out.At, err = admin.ParsePosition(r.Position); err != nil {
+		return out, err
+	}
 	if r.Rate > 0 {
 		out.Interval = time.Duration(float64(time.Second) / r.Rate)
 	}

@@ -50,6 +50,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 		"Counts", "Operations", "Overview", "PartialStatus", "Presence", "Settings",
 		"Export", "Search", "Status", "Trace", "Watch",
 		"BrokerID", "Describe", "DestinationKeys", "DestinationSettings", "Identity", "Roster",
+		"PermissionStamp",
 		"Endpoints", "IsTransportConnectorOpen", "TempUsage", "UnstartedTransportConnectors", "Count",
 		"DurableUse",
 		"Stop"} // Stop has no context; its callers check

@@ -30,6 +30,7 @@ var routes = []row{
 	{growth: linear, text: "/destinations/keys"},
 	{growth: flat, text: "/destination?name=busy"},
 	{growth: flat, text: "/destination/settings?name=tenant1.1"},
+	{growth: flat, text: "/permissions"},
 	{growth: flat, text: `/destinations/describe {"names":["queue://busy"]}`},
 	{growth: linear, text: "/connections"},
 	{growth: linear, text: "/consumers"},

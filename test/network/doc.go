@@ -207,6 +207,8 @@
 //	    Acts like hopwire retry, and prints the result when the retry has ended.
 //	consumed a q.orders · replay a q.orders q.other [every=100ms]
 //	    Act like hopwire browse --consumed and hopwire copy --consumed.
+//	replay-step a q.orders q.other [every=100ms] [lost]
+//	    Begin a replay in steps, or run its next step. With lost, the answer does not arrive.
 //	purge a q.orders
 //	    Acts like the purge of the queue's MBean, and prints the result.
 //	unsubscribe b as CB1 durable=name [tries]

@@ -137,6 +137,10 @@ export interface Queries {
     request: {  };
     response: Peers;
   };
+  "permissions": {
+    request: {  };
+    response: PermissionStamp;
+  };
   "producers": {
     request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
     response: PageProducer;
@@ -289,11 +293,17 @@ export interface AllApplied {
   crossed?: number;
   done: number;
   examined: number;
+  gone?: number;
   inDoubt: number;
   inFlight: number;
+  interrupted?: string[];
   linked?: string[];
   notRetried: number;
+  position?: string;
+  positions?: string[];
   rejected?: number;
+  remaining?: number;
+  repeated?: number;
   total: number;
   transacted: number;
   unanswered: Unanswered[];
@@ -304,10 +314,14 @@ export interface AllAppliedPart {
   broker: string;
   done: number;
   examined: number;
+  gone?: number;
   inDoubt: number;
   inFlight: number;
   notRetried: number;
+  position?: string;
   rejected?: number;
+  remaining?: number;
+  repeated?: number;
   total: number;
   transacted: number;
   unreadable?: number;
@@ -497,6 +511,7 @@ export interface AllJob {
   destination: string;
   dueMs: number;
   fired: number;
+  foreign?: boolean;
   id: string;
   messageId: string;
   period?: string;
@@ -515,6 +530,7 @@ export interface AllMatch {
   entry?: string;
   id: string;
   length: number;
+  origin?: Origin;
   priority: number;
   state: string;
   text: string;
@@ -532,6 +548,7 @@ export interface AllMessage {
   groupId?: string;
   groupSequence?: number;
   id: string;
+  origin?: Origin;
   originalDestination?: string;
   persistent: boolean;
   priority: number;
@@ -560,6 +577,7 @@ export interface AllMessagePage {
 
 export interface AllMessageRequest {
   action: string;
+  begin?: boolean;
   consumed?: boolean;
   cutoff?: string;
   cutoffs?: string[];
@@ -574,6 +592,8 @@ export interface AllMessageRequest {
   maxSequence?: number;
   maxSequences?: string[];
   origin?: string;
+  position?: string;
+  positions?: string[];
   queue: string;
   rate?: number;
   selector?: string;
@@ -775,10 +795,14 @@ export interface AllShare {
 export interface Applied {
   done: number;
   examined: number;
+  gone?: number;
   inDoubt: number;
   inFlight: number;
   notRetried: number;
+  position?: string;
   rejected?: number;
+  remaining?: number;
+  repeated?: number;
   total: number;
   transacted: number;
   unreadable?: number;
@@ -1337,6 +1361,7 @@ export interface Job {
   destination: string;
   dueMs: number;
   fired: number;
+  foreign?: boolean;
   id: string;
   messageId: string;
   period?: string;
@@ -1480,6 +1505,7 @@ export interface Match {
   entry?: string;
   id: string;
   length: number;
+  origin?: Origin;
   priority: number;
   state: string;
   text: string;
@@ -1563,6 +1589,7 @@ export interface Message {
   groupId?: string;
   groupSequence?: number;
   id: string;
+  origin?: Origin;
   originalDestination?: string;
   persistent: boolean;
   priority: number;
@@ -1586,6 +1613,7 @@ export interface MessagePage {
 
 export interface MessageRequest {
   action: string;
+  begin?: boolean;
   consumed?: boolean;
   cutoff?: string;
   dryRun?: boolean;
@@ -1598,6 +1626,7 @@ export interface MessageRequest {
   limit?: number;
   maxSequence?: number;
   origin?: string;
+  position?: string;
   queue: string;
   rate?: number;
   selector?: string;
@@ -1627,6 +1656,12 @@ export interface Oldest {
   example: string;
   sinceMs: number;
   unknown?: boolean;
+}
+
+export interface Origin {
+  clientId?: string;
+  destination: string;
+  subscription?: string;
 }
 
 export interface Overview {
@@ -1682,6 +1717,10 @@ export interface Peak {
 
 export interface Peers {
   items: KnownPeer[];
+}
+
+export interface PermissionStamp {
+  stamp: string;
 }
 
 export interface Permissions {

@@ -2,7 +2,8 @@
 // of queues, lists them, and removes destinations and durable subscriptions.
 //
 // Every command takes by, the operator's name or "", and calls done when its effect is durable. It
-// is logged at that moment.
+// is logged at that moment. A move, a copy and a retry can also run in steps, so that their caller
+// can continue them after a crash; see steps.go.
 package admin
 
 import (
@@ -32,6 +33,7 @@ type Admin struct {
 	dests   *dest.Registry
 	ingress *ingress.Ingress
 	scans   []*Scan // in progress
+	series  map[uint64]*series
 
 	neighbours Neighbours
 }
@@ -46,7 +48,8 @@ type Neighbours interface {
 // New creates an Admin.
 func New(rt *core.Runtime, j *journal.Journal, conns *conn.Table, dests *dest.Registry,
 	in *ingress.Ingress, neighbours Neighbours) *Admin {
-	return &Admin{rt: rt, journal: j, conns: conns, dests: dests, ingress: in, neighbours: neighbours}
+	return &Admin{rt: rt, journal: j, conns: conns, dests: dests, ingress: in, neighbours: neighbours,
+		series: map[uint64]*series{}}
 }
 
 // logWhenDurable logs a command and calls done when the changes made so far are durable.
@@ -80,6 +83,8 @@ type Removed struct {
 	InDoubt int64  // how many of them a peer may have received
 	Remark  string // may be ""
 }
+
+func (r *Removed) addRemark(text string) { r.Remark = strings.TrimPrefix(r.Remark+"; "+text, "; ") }
 
 func (r *Removed) text() string {
 	text := ": " + plural.Of(r.Dropped, "message") + " discarded"
@@ -124,9 +129,12 @@ func (a *Admin) Remove(name message.Destination, by string, done func(Removed, e
 				" peer may have received some"
 		}
 	}
+	if n := d.KeptStatus().Messages; n > 0 {
+		out.addRemark("also deleted: " + plural.Of(n, "consumed message"))
+	}
 	if n := a.journal.JobCount(name); n > 0 {
-		out.Remark = strings.TrimPrefix(out.Remark+"; not deleted: "+plural.Of(n, "scheduled message")+
-			", which will create it again", "; ")
+		out.addRemark("not deleted: " + plural.Of(n, "scheduled message") +
+			", which will create it again")
 	}
 	if err := d.RemoveFor(false, message.DestinationRemoved, ""); err != nil {
 		done(Removed{}, err)

@@ -44,7 +44,7 @@ func (a *Admin) ConsumedCutoff(name message.Destination) dest.Cutoff {
 // beginConsumed starts a scan when the store has been given all messages that are kept so far.
 func (s *Scan) beginConsumed() {
 	s.archive = s.a.dests.Find(s.Queue).Archive()
-	if s.Action == Copy && !s.DryRun {
+	if s.Action == Copy && !s.DryRun && s.series == nil { // a series has its own hold
 		s.endReplay = s.archive.BeginReplay()
 	}
 	s.a.journal.WhenHandedOver(func() { s.a.rt.Soon(s.run) })

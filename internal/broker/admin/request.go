@@ -60,6 +60,11 @@ type Request struct {
 	Interval time.Duration
 	// DryRun only counts what the action would do.
 	DryRun bool
+	// Begin makes a Move, a Copy or a Retry change nothing, and return the position of its first step.
+	// At runs the step at a position. That has the Cutoff and the Limit of the request with Begin, and
+	// the other conditions must be repeated.
+	Begin bool
+	At    Position
 
 	By string
 	// Visit gets each message of the action List, and must not modify it. It returns false to end
@@ -126,7 +131,34 @@ type Result struct {
 	NotRetried int64
 	// Rejected counts the messages that stay because no known selector at the target matches them.
 	Rejected int64
+
+	// Next is the position of the next step, or zero if none follows. With an error it is zero unless
+	// the counts are durable. Remaining counts the messages from there on.
+	Next      Position
+	Remaining int64
+	// Gone counts the messages that were counted at the beginning, and have left the queue since.
+	Gone int64
+	// Repeated counts the copies with the redelivered flag, which an earlier request may have made.
+	Repeated int64
 }
+
+// handled returns the number of selected messages that the scan has dealt with in any way.
+func (r *Result) handled() int64 {
+	return r.Done + r.InFlight + r.Transacted + r.InDoubt + r.NotRetried + r.Rejected
+}
+
+// addStep adds the counts that the log reports.
+func (r *Result) addStep(step *Result) {
+	r.Done += step.Done
+	r.InFlight += step.InFlight
+	r.Transacted += step.Transacted
+	r.InDoubt += step.InDoubt
+	r.Rejected += step.Rejected
+	r.Repeated += step.Repeated
+}
+
+// isInSteps reports whether the request begins or continues an action in steps.
+func (r *Request) isInSteps() bool { return r.Begin || !r.At.IsZero() }
 
 // releases reports whether the request moves a queue's messages to that queue. It then selects only
 // those that a peer has forwarded, and they count as sent to this broker.
@@ -186,7 +218,7 @@ func (r *Request) browser(q *queue.Queue) *queue.Browser {
 }
 
 func errCountedEarlier(name message.Destination) error {
-	return message.Errorf(message.IllegalState, "nothing was changed, because the broker has"+
+	return message.Errorf(message.IllegalState, "the request is refused, because the broker has"+
 		" restarted or %s was created anew since its messages were counted; look at it again", name)
 }
 
@@ -211,6 +243,10 @@ func (r *Request) check(dests *dest.Registry) error {
 		return message.Errorf(message.IllegalState, format, args...)
 	}
 	switch d := r.source(dests); {
+	case r.isInSteps() && (r.Action == Delete || r.Action == List || r.DryRun):
+		return refuse("only a move, a copy or a retry runs in steps, and a dry run does not")
+	case r.Begin && !r.At.IsZero():
+		return refuse("a request either begins an action or has its position")
 	case r.Durable != nil && d == nil:
 		return message.Errorf(message.NotFound, "there is no durable subscription %s of client %s",
 			r.Durable.Name, r.Durable.ClientID)
@@ -252,6 +288,9 @@ func (a Action) summary(r Result, to string) string {
 	if r.Held != (Held{}) {
 		text += fmt.Sprintf("; not %s: %d in flight, %d in transactions, %d in doubt", done,
 			r.InFlight, r.Transacted, r.InDoubt)
+	}
+	if r.Repeated > 0 {
+		text += fmt.Sprintf("; %d may be repeats, and have the redelivered flag", r.Repeated)
 	}
 	if r.Rejected > 0 {
 		text += fmt.Sprintf("; not %s: %d that no selector at the target matches", done, r.Rejected)

@@ -49,12 +49,16 @@ type Scan struct {
 	transfer
 	pace
 	replay
+	stepping
 }
 
 // Apply starts a request, and calls done when its effect is durable. After an error the result
 // still counts what was done. It returns nil if the request was refused.
 func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	err := r.check(a.dests)
+	if err == nil {
+		err = a.checkPosition(&r.At, r.source(a.dests))
+	}
 	if a.rt.Stopping() {
 		err = message.Errorf(message.Unavailable, "cannot %s %s: broker %s is stopping",
 			verbs[r.Action], r.Queue, a.rt.Name)
@@ -64,6 +68,7 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 		return nil
 	}
 	d := r.source(a.dests)
+	r.DryRun = r.DryRun || r.Begin
 	s := &Scan{Request: r, a: a, d: d, view: r.browser(d.Queue), done: done,
 		screened: map[uint64]bool{}}
 	// With the index, Examined would count the matches among the messages that a Permit hides. That
@@ -71,9 +76,12 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	if r.Selector != nil && r.Screen == nil && r.Permit == nil && !r.Consumed {
 		s.view.Select(r.Selector)
 	}
-	s.wholeQueue = r.selectsAll()
+	if r.isInSteps() {
+		s.beginStep()
+	}
+	s.wholeQueue = s.selectsAll()
 	s.out.Total = d.Queue.Len()
-	if s.wholeQueue {
+	if s.wholeQueue && r.At.IsZero() { // of the steps, the last one counts them
 		s.out.Transacted = d.Queue.Withheld()
 	}
 	a.scans = append(a.scans, s)
@@ -86,17 +94,31 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	return s
 }
 
-// Progress returns the result so far.
-func (s *Scan) Progress() Result { return s.out }
+// Progress returns the result so far, which may not be durable. It therefore has no position.
+func (s *Scan) Progress() Result {
+	sofar := s.out
+	sofar.Next = Position{}
+	return sofar
+}
 
 // Cancel ends the scan unless it has ended. Its changes so far are not undone.
 func (s *Scan) Cancel() { s.abort("it was cancelled") }
 
 func (s *Scan) abort(why string) {
 	if !s.ended {
-		text := s.summary() + "; " + why + ", and the other messages remain"
-		s.end(text, message.Errorf(message.Unavailable, "%s %s", s.d.Name, text))
+		s.fail(message.Unavailable, why+", and the other messages remain")
 	}
+}
+
+// fail ends the scan with an error.
+func (s *Scan) fail(kind message.ErrorKind, why string) {
+	if !s.At.IsZero() { // the counts of one step would be taken for those of the whole action
+		s.leave()
+		s.breakStep(why, message.Errorf(kind, "%s: %s", s.d.Name, why))
+		return
+	}
+	text := s.summary() + "; " + why
+	s.end(text, message.Errorf(kind, "%s %s", s.d.Name, text))
 }
 
 // ScanCount returns the number of scans in progress.
@@ -107,6 +129,7 @@ func (a *Admin) CancelScans() {
 	for _, s := range slices.Clone(a.scans) {
 		s.abort("the broker stopped during the " + verbs[s.Action])
 	}
+	a.logAllSeries()
 }
 
 // run examines one slice of entries.
@@ -125,7 +148,7 @@ func (s *Scan) run() {
 		case s.d.Gone || s.satisfied || s.failure != nil:
 			s.finish()
 			return
-		case s.mustWait() || s.isAheadOfRate():
+		case s.mustWait() || (!s.isPlanning() && s.isAheadOfRate()):
 			return
 		case s.endRead != nil && len(s.page) == 0:
 			s.leavePage()
@@ -211,6 +234,12 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 	s.out.Examined++
 	if !s.isSelected(e) {
 		return nil, false
+	}
+	if s.series != nil {
+		if !s.isInStep(e) {
+			return nil, false
+		}
+		defer s.passed(e)
 	}
 	state := stateOf(e)
 	switch {
@@ -302,6 +331,9 @@ func (s *Scan) leavePage() {
 }
 
 func (s *Scan) summary() string {
+	if s.Begin {
+		return s.Action.summary(Result{}, s.To.String())
+	}
 	if s.DryRun {
 		return "was not changed by this dry run"
 	}
@@ -311,8 +343,7 @@ func (s *Scan) summary() string {
 func (s *Scan) finish() {
 	s.leaveArchive()
 	if s.failure != nil {
-		text := s.summary() + "; the other messages remain, because " + s.failure.Error()
-		s.end(text, message.Errorf(message.KindOf(s.failure), "%s %s", s.d.Name, text))
+		s.fail(message.KindOf(s.failure), "the other messages remain, because "+s.failure.Error())
 		return
 	}
 	// A Permit cannot cover a damaged message, because its origin is unknown.
@@ -322,7 +353,8 @@ func (s *Scan) finish() {
 	s.end(s.summary(), nil)
 }
 
-func (s *Scan) end(text string, err error) {
+// leave releases all that the scan holds.
+func (s *Scan) leave() {
 	s.ended = true
 	lists.Remove(&s.a.scans, s)
 	s.d.Unpin()
@@ -331,9 +363,17 @@ func (s *Scan) end(text string, err error) {
 		s.endRead()
 		s.endRead, s.page = nil, nil
 	}
+}
+
+func (s *Scan) end(text string, err error) {
+	s.leave()
 	e := event.Event{Dest: s.d.Name, By: s.By, Count: s.out.Done, Text: text}
 	report := func() { s.a.logWhenDurable(e, func() { s.done(s.out, err) }) }
 	switch {
+	case s.Begin:
+		s.endBegin(err)
+	case s.series != nil:
+		s.endStep()
 	case s.DryRun:
 		s.removeNewTopics()
 		s.done(s.out, err)

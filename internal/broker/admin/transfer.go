@@ -146,6 +146,10 @@ func (s *Scan) hasReceiver(d *dest.Destination) bool {
 // put adds a copy of an entry's message to a destination.
 func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
 	m := s.readdressed(e.Message, to.Name)
+	if s.mayRepeat(e) {
+		m.RedeliveryCounter = 1
+		s.out.Repeated++
+	}
 	// A sender that still waits for the entry must now wait for the message in its new place.
 	var sender journal.Waiter
 	if s.Action != Copy {

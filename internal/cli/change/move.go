@@ -34,8 +34,10 @@ func (f *messageFlags) given() bool {
 		f.DryRun
 }
 
-// request returns the request for an action on the selected messages of a queue.
+// request returns the request for an action on the selected messages of a queue. Ages count from
+// now.
 func (f *messageFlags) request(s *command.Streams, action operate.Action, queue string,
+	now time.Time,
 ) (r operate.MessageRequest, err error) {
 	name, err := command.ParseSingleName(queue)
 	if err != nil {
@@ -58,7 +60,7 @@ func (f *messageFlags) request(s *command.Streams, action operate.Action, queue 
 	if r.MessageFilter, err = f.Filter(); err != nil {
 		return r, err
 	}
-	r.Selector, err = f.Narrow(r.Selector, time.Now(), s.Err)
+	r.Selector, err = f.Narrow(r.Selector, now, s.Err)
 	return r, err
 }
 
@@ -67,13 +69,18 @@ type transferArgs struct {
 	target.NetworkFlags
 	messageFlags
 	rateFlag
+	continueFlag
 	From string `arg:"" name:"queue" help:"The queue that has the messages."`
 	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME."`
 }
 
 func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action,
 	force, isOfConsumed bool) error {
-	r, err := c.request(s, action, c.ExistingName(ctx, c.From))
+	from, err := c.continuation()
+	if err != nil {
+		return err
+	}
+	r, err := c.request(s, action, c.ExistingName(ctx, c.From), from.began)
 	if err != nil {
 		return err
 	}
@@ -87,7 +94,7 @@ func (c *transferArgs) run(ctx context.Context, s *command.Streams, action opera
 	if r.Rate, err = c.perSecond(); err != nil {
 		return err
 	}
-	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
+	return applyInSteps(ctx, s, c.NetworkFlags, r, from)
 }
 
 // Move is hopwire move.
@@ -117,22 +124,27 @@ type Retry struct {
 	target.NetworkFlags
 	messageFlags
 	rateFlag
+	continueFlag
 	Queue string `arg:"" help:"A dead letter queue, such as ActiveMQ.DLQ."`
 }
 
 // Run moves dead letters back.
 func (c *Retry) Run(ctx context.Context, s *command.Streams) error {
-	r, err := c.request(s, operate.Retry, c.ExistingName(ctx, c.Queue))
+	from, err := c.continuation()
+	if err != nil {
+		return err
+	}
+	r, err := c.request(s, operate.Retry, c.ExistingName(ctx, c.Queue), from.began)
 	if err != nil {
 		return err
 	}
 	if r.Rate, err = c.perSecond(); err != nil {
 		return err
 	}
-	return applyToMessages(ctx, s, c.NetworkFlags, unasked.ForceFlag, r)
+	return applyInSteps(ctx, s, c.NetworkFlags, r, from)
 }
 
-// applyToMessages runs a request on the brokers that have its queue.
+// applyToMessages runs a request on the brokers that have its queue, without steps.
 func applyToMessages(ctx context.Context, s *command.Streams, which target.NetworkFlags,
 	force command.ForceFlag, r operate.MessageRequest,
 ) error {
@@ -154,24 +166,38 @@ func applyToMessages(ctx context.Context, s *command.Streams, which target.Netwo
 		return err
 	}
 	err = applyOnEach(ctx, s, brokers, r, counted)
+	noteElsewhere(ctx, s, brokers, r)
+	return err
+}
+
+// noteElsewhere says that other brokers than the selected ones may have such messages too.
+func noteElsewhere(ctx context.Context, s *command.Streams, brokers []*target.Broker,
+	r operate.MessageRequest,
+) {
 	if r.Consumed {
 		target.NoteConsumed(ctx, s.Err, brokers)
 	} else {
 		target.NoteMessages(ctx, s.Err, brokers, r.Queue)
 	}
-	return err
+}
+
+// askNetwork sends a request to all brokers through one of them.
+func askNetwork(ctx context.Context, entry *target.Broker, r allbrokers.MessageRequest,
+	progress func(*operate.Applied),
+) (*allbrokers.Applied, error) {
+	request, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	return allbrokers.Follow[allbrokers.Applied](ctx, entry, "/all/messages/apply", request, progress)
 }
 
 func applyOnNetwork(ctx context.Context, s *command.Streams, entry *target.Broker,
 	r operate.MessageRequest, counted allbrokers.PerBroker,
 ) error {
-	request, err := json.Marshal(allbrokers.MessageRequest{MessageRequest: r, Cutoffs: counted})
-	if err != nil {
-		return err
-	}
 	bar := command.Progress{Out: s.Err, On: command.IsTerminal(s.Err)}
 	sofar := &operate.Applied{}
-	all, err := allbrokers.Follow[allbrokers.Applied](ctx, entry, "/all/messages/apply", request,
+	all, err := askNetwork(ctx, entry, allbrokers.MessageRequest{MessageRequest: r, Cutoffs: counted},
 		func(p *operate.Applied) {
 			sofar = p
 			bar.ShowBar(p.Examined, p.Total, p.Done)
@@ -244,8 +270,24 @@ func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)+
 				command.TextIf(strings.HasPrefix(r.To, "topic://") && !r.Force,
 					" (for subscribers that are not on this broker or a linked neighbour, add --force)")),
-		command.TextIf(x.Unreadable > 0, fmt.Sprintf("%d whose body cannot be searched", x.Unreadable)))
+		command.TextIf(x.Unreadable > 0, fmt.Sprintf("%d whose body cannot be searched", x.Unreadable)),
+		command.TextIf(x.Gone > 0, fmt.Sprintf("%d %s", x.Gone, whyGone(r))))
+	if x.Repeated > 0 {
+		text += fmt.Sprintf(", of which %d may be repeats and have the redelivered flag", x.Repeated)
+	}
 	return text + command.TextIf(left != "", "; not "+verb+": "+left)
+}
+
+// whyGone describes the messages that were counted at the beginning, and were not found later.
+func whyGone(r operate.MessageRequest) string {
+	switch {
+	case r.Consumed:
+		return "that the queue no longer keeps"
+	case r.Action == operate.Copy:
+		return "that have left the queue meanwhile (consumed, forwarded or expired)"
+	}
+	return "that have left the queue meanwhile (consumed, forwarded, expired, or " +
+		pastTense[r.Action] + " by a step that was not answered)"
 }
 
 // describeHeld lists the numbers of messages that stayed because they are not pending.

@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/cli/command"
@@ -25,7 +26,7 @@ type Purge struct {
 func (c *Purge) Run(ctx context.Context, s *command.Streams) error {
 	c.Queue = c.ExistingName(ctx, c.Queue)
 	if c.given() {
-		r, err := c.request(s, operate.Delete, c.Queue)
+		r, err := c.request(s, operate.Delete, c.Queue, time.Now())
 		if err != nil {
 			return err
 		}

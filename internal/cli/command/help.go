@@ -118,6 +118,7 @@ var flagHelp = map[string]string{
 
 	"messagesSelector": "Only the messages that match this JMS selector.",
 	"messagesRate":     "At most this many messages per second, or as in 600/min.",
+	"messagesContinue": "Continue an interrupted command, with the token that it has printed.",
 	"messagesID":       "Only the message with this id. Repeatable.",
 
 	"purgeDest": "One queue; wildcards are taken literally. With topic://NAME, only damaged" +

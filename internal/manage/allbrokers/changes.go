@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"sync"
 
 	"hopwire/internal/domain/message"
@@ -174,10 +175,15 @@ func (n *Network) Remove(ctx context.Context, r Counted) (*Removed, error) {
 		return nil, err
 	}
 	result := &Removed{Coverage: q.coverage(), Brokers: parts}
+	var remarks []string
 	for _, p := range parts {
 		result.Dropped += p.Dropped
 		result.InDoubt += p.InDoubt
+		if p.Remark != "" {
+			remarks = append(remarks, "on "+p.Broker+", "+p.Remark)
+		}
 	}
+	result.Remark = strings.Join(remarks, "; ")
 	return result, nil
 }
 
@@ -205,6 +211,8 @@ type MessageRequest struct {
 	MaxSequences PerBroker `json:"maxSequences,omitempty"`
 	// Cutoffs is as in Counted. The Entries name their brokers in the same way.
 	Cutoffs PerBroker `json:"cutoffs,omitempty"`
+	// Positions, from an earlier result, asks for the next step of an action that has begun.
+	Positions PerBroker `json:"positions,omitempty"`
 }
 
 // Applied is the result of a MessageRequest.
@@ -212,6 +220,10 @@ type Applied struct {
 	Coverage
 	operate.Applied
 	Brokers manage.List[AppliedPart] `json:"brokers"`
+	// Positions has those of the brokers that have further steps. Interrupted has those of the brokers
+	// that have failed, to continue with later.
+	Positions   PerBroker `json:"positions,omitempty"`
+	Interrupted PerBroker `json:"interrupted,omitempty"`
 }
 
 // AppliedPart is one broker's part of Applied. If that broker has failed, it has done at least
@@ -226,7 +238,8 @@ type AppliedPart struct {
 func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	progress func(*operate.Applied),
 ) (*Applied, error) {
-	selected, err := parseSelection(request.MaxSequence != 0 || request.Cutoff != "",
+	selected, err := parseSelection(
+		request.MaxSequence != 0 || request.Cutoff != "" || request.Position != "",
 		request.MaxSequences, request.Cutoffs, request.Entries)
 	if err != nil {
 		return nil, err
@@ -238,7 +251,7 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	if err != nil {
 		return nil, err
 	}
-	if (request.Rate > 0 || request.Consumed) && selected.cutoffs == nil {
+	if (request.Rate > 0 || request.Consumed) && selected.cutoffs == nil && request.Positions == nil {
 		// By its turn, a broker may have received or consumed messages from the other brokers' turns.
 		selected.cutoffs, _ = q.cutoffs().parse("cutoffs") // they are well formed
 	}
@@ -249,8 +262,12 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 		own.Shown = operate.Shown{Entries: selected.entries.all(b), Cutoff: selected.cutoffs.one(b)}
 		return own
 	}
+	if request.Positions != nil {
+		return q.step(ctx, &request, requestFor, sums)
+	}
+	isPaced := request.Rate > 0 && !request.Begin
 	var rates map[*broker]float64
-	if request.Consumed && request.Rate > 0 && request.Limit == 0 && !request.DryRun {
+	if request.Consumed && isPaced && request.Limit == 0 && !request.DryRun {
 		rates = q.shareRate(ctx, selected.among(q.holders()), requestFor)
 	}
 	applyOn := func(ctx context.Context, b *broker) (*AppliedPart, error) {
@@ -262,7 +279,7 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 	holders := selected.among(q.holders())
 	atOnce := max(len(holders), 1)
 	hasLimit := request.Limit > 0
-	if hasLimit || (request.Rate > 0 && rates == nil) {
+	if hasLimit || (isPaced && rates == nil) {
 		atOnce = 1
 	}
 	for brokers := range slices.Chunk(holders, atOnce) {
@@ -270,14 +287,18 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 		for _, p := range partsOf(askAll(ctx, q.round, brokers, applyOn)) {
 			result.Brokers = append(result.Brokers, p)
 			result.Add(&p.Applied)
-			request.Limit -= min(p.Done, request.Limit)
+			request.Limit -= min(p.Done+p.Remaining, request.Limit)
+			if p.Position != "" {
+				result.Positions = result.Positions.With(p.Position, p.Broker)
+			}
 		}
 		// After a failure it is unknown how much of the limit is left.
 		if hasLimit && (request.Limit == 0 || len(q.unanswered) > failures) {
 			break
 		}
 	}
-	if len(result.Brokers) == 0 && q.refusal != nil {
+	// Begin has changed nothing, so the caller can still ask all brokers to act without steps.
+	if q.refusal != nil && (len(result.Brokers) == 0 || (request.Begin && LacksOption(q.refusal))) {
 		return nil, q.refusal
 	}
 	result.Coverage = q.coverage()
@@ -296,7 +317,7 @@ func applyOn(ctx context.Context, b *broker, request operate.MessageRequest,
 	}
 	var latest *AppliedPart
 	done, err := Follow[AppliedPart](ctx, b, "/messages/apply", body, func(sofar *AppliedPart) {
-		if sofar.Examined > 0 {
+		if sofar.Position != "" || (sofar.Examined > 0 && !request.Begin && request.Position == "") {
 			latest = sofar
 		}
 		sums.update(b, &sofar.Applied)

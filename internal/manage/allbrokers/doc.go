@@ -24,4 +24,9 @@
 // it is read there, and reaches another too late, would be missed. Each broker counts the messages
 // that it receives over bridges, so the counts from before and after a request show whether that
 // can have happened (queue.go). The result is then not complete.
+//
+// # Actions in steps
+//
+// The caller of a move, a copy or a retry can hold a position for each broker, and request one step
+// after another (steps.go). The broker that it has reached keeps nothing between two steps.
 package allbrokers

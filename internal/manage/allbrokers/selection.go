@@ -55,8 +55,8 @@ type selection struct{ sequences, cutoffs, entries byBroker }
 func parseSelection(isOfOneBroker bool, sequences, cutoffs, entries PerBroker,
 ) (s selection, err error) {
 	if isOfOneBroker {
-		return s, message.Errorf(message.IllegalState, "a maxSequence or a cutoff belongs to one"+
-			" broker; pass the maxSequences or cutoffs of a query of all brokers")
+		return s, message.Errorf(message.IllegalState, "a maxSequence, a cutoff or a position"+
+			" belongs to one broker; pass the maxSequences, cutoffs or positions of all brokers")
 	}
 	if s.sequences, err = sequences.parse("maxSequences"); err != nil {
 		return s, err

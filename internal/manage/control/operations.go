@@ -230,7 +230,7 @@ func (c *Client) Apply(ctx context.Context, r operate.MessageRequest,
 		return nil, err
 	}
 	path := "/messages"
-	if r.DryRun || r.Consumed || r.Rate != 0 {
+	if r.DryRun || r.Consumed || r.Rate != 0 || r.Begin || r.Position != "" {
 		path = strictPath
 	}
 	body, err := c.send(ctx, http.MethodPost, path, bytes.NewReader(request))
@@ -242,6 +242,8 @@ func (c *Client) Apply(ctx context.Context, r operate.MessageRequest,
 	for lines := json.NewDecoder(body); ; {
 		var line applyLine
 		switch err := lines.Decode(&line); {
+		case err != nil && r.Position != "": // the count of one step would mislead
+			return nil, message.Errorf(message.Unavailable, "broker %s stopped answering: %w", c.Name, err)
 		case err != nil:
 			return &last, message.Errorf(message.Unavailable, "broker %s stopped answering after at"+
 				" least %d messages: %w", c.Name, last.Done, err)

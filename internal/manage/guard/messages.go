@@ -137,6 +137,7 @@ func (g guard) Jobs(ctx context.Context, destination string) (manage.List[operat
 				jobs[i] = operate.Job{ID: j.ID, Destination: j.Destination, DueMs: j.DueMs, Fired: j.Fired,
 					Redelivery: j.Redelivery, ArrivedMs: j.ArrivedMs, IsDelayed: j.IsDelayed}
 			}
+			jobs[i].Foreign = !o.has(toManage, operate.ParseListed(j.Destination))
 		}
 		return jobs
 	})

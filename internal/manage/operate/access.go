@@ -10,6 +10,8 @@ import (
 type Access interface {
 	// DestinationSettings returns the policy and the permissions that apply to a queue or topic.
 	DestinationSettings(ctx context.Context, name string) (*DestinationSettings, error)
+	// PermissionStamp returns a text that changes when the permissions of the request's login do.
+	PermissionStamp(ctx context.Context) (string, error)
 	// Users lists who can log in. A read-only operator is refused.
 	Users(ctx context.Context) (*Users, error)
 }

@@ -34,6 +34,12 @@ func FromListed(x admin.Listed, bodyBytes int, names map[message.BrokerID]string
 	if x.Entry != 0 {
 		out.Entry = strconv.FormatUint(x.Entry, 10)
 	}
+	if o := m.Origin(); o != nil {
+		out.Origin = &Origin{Destination: nameOf(o.Destination), Subscription: o.Subscription}
+		if o.Subscription != "" {
+			out.Origin.ClientID = o.ClientID
+		}
+	}
 	for _, id := range m.BrokerPath {
 		out.Route = append(out.Route, RouteStep{ID: string(id), Name: names[id]})
 	}

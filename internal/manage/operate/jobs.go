@@ -16,6 +16,8 @@ type Job struct {
 	Delay       string `json:"delay,omitempty"`  // likewise
 	Repeat      string `json:"repeat,omitempty"`
 	ArrivedMs   int64  `json:"arrivedMs"` // since 1970
+	// Foreign means that the operator lacks the permissions to delete the job.
+	Foreign bool `json:"foreign,omitempty"`
 	// IsDelayed means that Delay is above 0, even if that is hidden from the operator.
 	IsDelayed bool `json:"-"`
 }

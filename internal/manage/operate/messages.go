@@ -62,10 +62,20 @@ type Message struct {
 	TimestampMs         int64  `json:"timestampMs"`  // since 1970; 0 if the producer set none
 	ArrivedMs           int64  `json:"arrivedMs"`    // since 1970, on this broker
 	ExpirationMs        int64  `json:"expirationMs"` // since 1970; 0 is never
+	// Origin is set for a dead letter.
+	Origin *Origin `json:"origin,omitempty"`
 	// Route lists the brokers that have forwarded it, in order.
 	Route      manage.List[RouteStep] `json:"route"`
 	Properties manage.List[Property]  `json:"properties"`
 	Body       Body                   `json:"body"`
+}
+
+// Origin says where a dead letter has failed.
+type Origin struct {
+	Destination string `json:"destination"`
+	// ClientID and Subscription name the durable subscription, if it was one.
+	ClientID     string `json:"clientId,omitempty"`
+	Subscription string `json:"subscription,omitempty"`
 }
 
 // RouteStep is a broker in the path of a message.

@@ -213,6 +213,10 @@ type MessageRequest struct {
 	Rate float64 `json:"rate,omitempty"`
 	// DryRun changes nothing. The result counts what the action would do now.
 	DryRun bool `json:"dryRun,omitempty"`
+	// Begin makes Move, Copy or Retry change nothing, and return the Position of its first step. A
+	// request with that Position and the same conditions, apart from Cutoff and Limit, runs the step.
+	Begin    bool   `json:"begin,omitempty"`
+	Position string `json:"position,omitempty"`
 	MessageFilter
 	Shown
 	// IncludeDelivered makes Delete and Copy also apply to the messages that consumers hold, as
@@ -234,10 +238,20 @@ type Applied struct {
 	Rejected int64 `json:"rejected,omitempty"`
 	// Unreadable counts the bodies that could not be searched; see SearchResult.
 	Unreadable int64 `json:"unreadable,omitempty"`
+
+	// Position is that of the next step, or "" if none follows. The progress of a step has one only
+	// just before an error, if its counts are durable. Remaining counts the messages from there on.
+	Position  string `json:"position,omitempty"`
+	Remaining int64  `json:"remaining,omitempty"`
+	// Gone counts the messages that Begin has counted, and that have left the queue since.
+	Gone int64 `json:"gone,omitempty"`
+	// Repeated counts the copies with the redelivered flag, which an earlier request may have made.
+	Repeated int64 `json:"repeated,omitempty"`
 }
 
 // FromResult converts the core's result.
 func FromResult(r admin.Result) Applied {
 	return Applied{Total: r.Total, Examined: r.Examined, Done: r.Done, InFlight: r.InFlight,
-		Transacted: r.Transacted, InDoubt: r.InDoubt, NotRetried: r.NotRetried, Rejected: r.Rejected}
+		Transacted: r.Transacted, InDoubt: r.InDoubt, NotRetried: r.NotRetried, Rejected: r.Rejected,
+		Position: r.Next.String(), Remaining: r.Remaining, Gone: r.Gone, Repeated: r.Repeated}
 }

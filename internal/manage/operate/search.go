@@ -83,6 +83,7 @@ type Match struct {
 	BodyType  string       `json:"bodyType"`
 	Length    int          `json:"length"`             // of the body in bytes, as stored
 	Consumed  *Consumption `json:"consumed,omitempty"` // as in Message
+	Origin    *Origin      `json:"origin,omitempty"`   // as in Message
 	// Before, Text and After are an excerpt of the body, in which Text is the first occurrence of
 	// Grep. Without Grep, After is the beginning of the body.
 	Before string `json:"before"`

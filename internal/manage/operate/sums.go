@@ -93,6 +93,9 @@ func (a *Applied) Add(x *Applied) {
 	a.NotRetried += x.NotRetried
 	a.Rejected += x.Rejected
 	a.Unreadable += x.Unreadable
+	a.Remaining += x.Remaining
+	a.Gone += x.Gone
+	a.Repeated += x.Repeated
 }
 
 func (u *Uses) count() (n int) {

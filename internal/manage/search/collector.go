@@ -45,7 +45,7 @@ func (c *Collector) Add(x admin.Listed) {
 		head := operate.FromListed(x, 0, nil, nil)
 		item := operate.Match{ID: head.ID, Entry: head.Entry, State: head.State,
 			ArrivedMs: head.ArrivedMs, Priority: head.Priority, BodyType: head.Body.Type,
-			Length: head.Body.Length, Consumed: head.Consumed}
+			Length: head.Body.Length, Consumed: head.Consumed, Origin: head.Origin}
 		item.Before, item.Text, item.After = c.matcher.excerpt(m)
 		r.Items = append(r.Items, item)
 	}

@@ -90,6 +90,21 @@ func (s *Script) replay(l line, n *sim.Node) error {
 	return nil
 }
 
+// replayStep runs the next step of a replay, and begins the replay if none is unfinished.
+func (s *Script) replayStep(l line, n *sim.Node) error {
+	request := admin.Request{Action: admin.Copy, Queue: destination(l.word(1)), Consumed: true,
+		To: destination(l.word(2)), Interval: l.time("every", 0), At: s.replayAt}
+	request.Begin = request.At.IsZero()
+	isLost := l.has("lost")
+	s.apply(n, request, func(r admin.Result) {
+		if !isLost {
+			s.replayAt = r.Next
+			s.printf("replayed %d, %d flagged, %d gone, %d remain", r.Done, r.Repeated, r.Gone, r.Remaining)
+		}
+	})
+	return nil
+}
+
 // purge deletes a queue's messages as the queue's MBean does, including those that consumers hold.
 func (s *Script) purge(l line, n *sim.Node) error {
 	request := admin.Request{Action: admin.Delete, Queue: destination(l.word(1)),

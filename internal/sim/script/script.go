@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/broker/admin"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
@@ -89,6 +90,7 @@ var verbs = map[string]func(*Script, line) error{
 	"relay":           (*Script).relay,
 	"release":         (*Script).release,
 	"replay":          onRunning((*Script).replay),
+	"replay-step":     onRunning((*Script).replayStep),
 	"request":         (*Script).request,
 	"reset":           (*Script).reset,
 	"restart":         onBroker((*Script).restart),
@@ -154,6 +156,7 @@ type Script struct {
 	numbers  map[message.MessageID]int // in the order of sending; number 3 is printed as m3
 	captured []capture
 	perms    map[string]sim.Permissions // by broker
+	replayAt admin.Position             // of replay-step
 
 	outboxes   map[string]*outbox    // each is among the senders too
 	requesters map[string]*requester // each is among the clients too

@@ -30,6 +30,11 @@ type UserGroup struct {
 	Users int    `json:"users"`
 }
 
+// PermissionStamp tells a page when to drop what it has read.
+type PermissionStamp struct {
+	Stamp string `json:"stamp" doc:"It changes when the login's role or permissions do."`
+}
+
 type usersQuery struct {
 	Paging
 	Group string `query:"group" maxLength:"1000" doc:"Only the clients' users in this group."`
@@ -40,6 +45,11 @@ func (s *service) addAccess() {
 		"The effective policy and the permissions of a queue or topic"},
 		func(ctx context.Context, ops operations, q *nameQuery) (*operate.DestinationSettings, error) {
 			return ops.DestinationSettings(ctx, q.Name)
+		})
+	query(s, route{"/permissions", "getPermissions", "A stamp of this login's permissions"},
+		func(ctx context.Context, ops operations, _ *struct{}) (PermissionStamp, error) {
+			stamp, err := ops.PermissionStamp(ctx)
+			return PermissionStamp{stamp}, err
 		})
 	query(s, route{"/users", "listUsers", "One page of the users and groups; needs the admin role"},
 		listUsers)
