@@ -2,6 +2,8 @@
 
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
+import { permissionChanges, usePermissionCheck } from "./api/access";
+import { loginRefused } from "./api/client";
 import { hasBridges, leave, logIn, mayChange, outage, overview, session } from "./api/live";
 import { AskedBroker, useQuery } from "./api/query";
 import type { Health, Overview } from "./api/schema";
@@ -114,9 +116,17 @@ const pagesOfView = new Set([
   "connections",
   "durables",
   "jobs",
+  "trace",
 ]);
 /** These pages show one broker, which their link names. All others show the opened broker. */
-const pagesOfAnyBroker = new Set(["message", "connection", "subscription", "job", "users"]);
+const pagesOfAnyBroker = new Set([
+  "message",
+  "connection",
+  "subscription",
+  "job",
+  "users",
+  "bridge",
+]);
 
 /** shownBrokers returns allBrokers, another broker's name, or "". */
 function shownBrokers(): string {
@@ -214,27 +224,30 @@ function Content({ identity }: { identity: string }) {
   const current = overview.value;
   const waits = current?.status.waits;
   const group = current?.status.group;
+  const shown = shownBrokers();
+  const asked = shown === allBrokers ? "" : shown;
+  usePermissionCheck(current && !waits ? ["", asked] : []);
   if (waits && group && !outage.value) return <SlavePage of={current} group={group} />;
   if (waits || (!current && outage.value)) {
     return (
       <Empty icon="clock" title="The broker is not ready">
-        <Name text={sentence(waits || outage.value)} /> This page continues when it is.
+        <Name text={sentence(waits || outage.value)} />
+        {!loginRefused.value && " This page continues when it is."}
       </Empty>
     );
   }
   if (!current) return loading;
-  const shown = shownBrokers();
   return (
     <>
       {outage.value && (
         <Notice tone="bad">
           <Name text={sentence(outage.value)} /> These figures are from {clock(current.nowMs)}.
-          Trying again.
+          {!loginRefused.value && " Trying again."}
         </Notice>
       )}
       <WrongBroker />
-      <AskedBroker.Provider value={shown === allBrokers ? "" : shown}>
-        <Page key={`${identity} ${shown}`} />
+      <AskedBroker.Provider value={asked}>
+        <Page key={`${identity} ${shown} ${permissionChanges.value}`} />
       </AskedBroker.Provider>
     </>
   );

@@ -1,6 +1,6 @@
 // Numbers, times and names as the console shows them.
 
-import type { Body } from "./api/schema";
+import type { Body, Origin } from "./api/schema";
 
 const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
@@ -66,6 +66,15 @@ export const physicalName = (name: string) => name.replace(/^(temp-)?(queue|topi
 
 /** shortName removes only queue://, the default kind. */
 export const shortName = (name: string) => name.replace(/^queue:\/\//, "");
+
+/** respell reads STOMP's prefixes as the commands do: /topic/a is topic://a. */
+export const respell = (typed: string) => typed.trim().replace(/^\/(queue|topic)\//, "$1://");
+
+/** describeOrigin names the queue or the durable subscription in which a dead letter has failed. */
+export function describeOrigin({ destination, subscription, clientId }: Origin): string {
+  const name = shortName(destination);
+  return subscription ? `subscription ${subscription} of ${clientId} on ${name}` : name;
+}
 
 /** isDeadLetterQueue goes by the names of ActiveMQ's two dead letter strategies. */
 export const isDeadLetterQueue = (name: string) => /(^|\.)DLQ(\.|$)/.test(physicalName(name));

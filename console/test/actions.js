@@ -279,9 +279,11 @@ step("a dead letter is retried from its page", async (page) => {
   await visit(page, "queue", { name: "queue://ActiveMQ.DLQ" });
   await press(row(page, "emails"), "Show");
   await see(page, "Found 2 of");
+  await see(page.locator("tbody"), "Failed in emails");
   await follow(page, /^ID:/);
   await see(page, "dlqDeliveryFailureCause", "emails");
   await press(page, "Retry");
+  await see(page.getByRole("dialog"), "Failed in emails.");
   await confirm(page, "Retry", "Retried 1 message");
   assert.equal((await api(page, "destination?name=emails")).enqueued, 3);
 });
@@ -292,8 +294,13 @@ step("clients, subscriptions, jobs, transactions and bridges are managed", async
   await confirm(page, "Close connection", "Closed the connection");
   await row(page, "unwanted").waitFor({ state: "detached" });
 
+  await visit(page, "topic", { name: "topic://prices" });
+  await press(page, "Delete topic");
+  await see(page.getByRole("dialog"), "cannot be deleted while it has 1 durable subscription");
+  assert.deepEqual(await page.getByRole("dialog").getByRole("button").allInnerTexts(), ["Close"]);
   await visit(page, "durables");
   await press(row(page, "nightly"), "Delete");
+  await see(page.getByRole("dialog"), "its 1 message and all that arrive until then");
   await confirm(page, "Delete subscription", "Deleted nightly");
   await rows(page, 2);
 

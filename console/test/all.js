@@ -12,5 +12,7 @@ import "./history.js";
 import "./actions.js";
 import "./outages.js";
 import "./members.js";
+import "./roles.js";
+import "./failover.js";
 
 after(() => browser.close());

@@ -16,7 +16,7 @@ const login = setting.appPassword ? { user: "app", password: setting.appPassword
  * @param {number} first
  * @param {number} count
  */
-function send(page, first, count, { destination = queue, at = "" } = {}) {
+export function send(page, first, count, { destination = queue, at = "" } = {}) {
   const lines = Array.from({ length: count }, (_, i) => {
     const n = String(first + i);
     return JSON.stringify({

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { after } from "node:test";
-import { browser, post, see, setting, step, visit } from "./step.js";
+import { browser, post, press, see, setting, step, visit } from "./step.js";
 
 /** @typedef {import("./step.js").Page} Page */
 
@@ -35,8 +35,13 @@ step("a command is set off with an argument that looks like a word", async (page
 step(
   "a broker of a mesh says that its connector is stopped",
   async (page) => {
-    await visit(page, "queues");
-    await post(page, "connectors/stop", { name: "mesh" });
+    await visit(page, "bridges");
+    await press(page.getByRole("row").filter({ hasText: "mq2" }), "Stop 2 bridges");
+    await see(page.getByRole("dialog"), /This stops all 2 of its bridges, to .*mq2/);
+    await press(page.getByRole("dialog"), "Stop");
+    await see(page, "Stopped mesh");
+    await visit(page, "connections", { at: "*" });
+    await see(page, /Without mq2: .*hopwire connector start --broker mq3 mesh/);
     await visit(page, "", { view: "map" });
     await see(findings(page), "etwork connector mesh is stopped");
     await seeCommand(page, "hopwire connector start --broker mq3 mesh");
@@ -50,7 +55,24 @@ step("its peer advises starting that connector", async (page) => {
   await see(findings(page), "etwork connector mesh of mq3 has been stopped");
   await seeCommand(page, "hopwire connector start --broker mq3 mesh");
   assert.doesNotMatch(await findings(page).innerText(), /retire mq3/);
+  await visit(page, "connections", { at: "*" });
+  await see(page, /Without mq3: .*hopwire connector start --broker mq3 mesh/);
 });
+
+step(
+  "the finding about a hanging consumer leads to its connection, and can close it",
+  async (page) => {
+    await visit(page, "");
+    const line = findings(page).getByRole("listitem").filter({ hasText: "hung" });
+    const link = await line.getByRole("link", { name: "Connection" }).getAttribute("href");
+    assert.match(link ?? "", /clientId=sleeper/);
+    await press(line, "Disconnect");
+    await press(page.getByRole("dialog"), "Close connection");
+    await see(page, "Closed the connection of sleeper");
+    await post(page, "destinations/delete", { name: "hung" });
+  },
+  { address: setting.reloading },
+);
 
 step(
   "an invalid file is a finding only until it has been corrected",

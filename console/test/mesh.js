@@ -185,10 +185,42 @@ step("a subscription that was left behind is compared, and deleted", async (page
   assert.equal((await api(page, "at/mq3/durables?search=till")).total, 1);
 });
 
+step("an incident of another broker leads to that broker's history", async (page) => {
+  await visit(page, "");
+  await press(page, "Show more");
+  const ofOther = page.locator(".incidents > li", { has: page.locator('> bdi:text-is("mq3")') });
+  await follow(ofOther, "mq2");
+  await see(page, "Bridge to mq2 on mq3");
+});
+
+step(
+  "the first page stops asking when the login is refused",
+  async (page) => {
+    await page.clock.install();
+    await visit(page, "");
+    await see(page, "Total backlog");
+    await page.route("**/api/v1/**", (route) => route.fulfill({ status: 401, json: {} }));
+    await page.clock.runFor(20_000);
+    await see(page, "The login is no longer valid");
+    assert.equal(await page.getByText("Trying again").count(), 0);
+    /** @type {string[]} */
+    const requests = [];
+    page.on("request", (request) => requests.push(request.url()));
+    await page.clock.runFor(60_000);
+    assert.deepEqual(requests, []);
+  },
+  { user: { ...viewer }, failures: /401/ }, // the clock stays with the page of its user
+);
+
 exactSteps("on a mesh", setting.console, "mq2");
 
 step("a broker that is gone is named in lists, searches and actions", async (page) => {
+  await visit(page, "queue", { name: "queue://orders", selector: "JMSPriority >= 0" });
+  await see(page, "30 found");
   process.kill(Number(setting.lastPid), "SIGKILL");
+  await see(page, "This is incomplete");
+  const [download] = await Promise.all([page.waitForEvent("download"), follow(page, "Export")]);
+  assert.equal(download.suggestedFilename(), "orders.incomplete.jsonl");
   await visit(page, "queues");
   await see(page, "This is incomplete", "Without mq6", /^at least \d+ queues/);
   await visit(page, "queue", { name: "queue://orders", grep: "order" });

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after } from "node:test";
+import { carefulSteps } from "./careful.js";
 import { exactSteps } from "./exact.js";
 import { browser, post, press, see, setting, step, visit } from "./step.js";
 
@@ -26,6 +27,17 @@ step(
 );
 
 exactSteps("on a secured mesh", setting.console, setting.other);
+
+step("tracing is switched on and off for all brokers", async (page) => {
+  await visit(page, "trace");
+  await press(page, "Start tracing");
+  await press(page.getByRole("dialog"), "Start tracing");
+  await see(page, "Recording every message on 2 of 2 brokers");
+  await press(page, "Stop tracing");
+  await see(page, "Tracing is off for 2 brokers", "Not recording");
+});
+
+carefulSteps("on a secured mesh", setting.console);
 
 step(
   "a refused login is a sentence",

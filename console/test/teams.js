@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after } from "node:test";
 import { browser, follow, press, rows, see, setting, step, visit } from "./step.js";
+import { lose, withRoles } from "./withdrawn.js";
 
 /** @typedef {import("./step.js").Page} Page */
 
@@ -65,11 +66,7 @@ annStep("an hour is replayed at ten messages a second", async (page) => {
   await visit(page, "queue", { name: orders });
   await press(page, "Consumed");
   await press(page, "Time");
-  const since = await page.evaluate(() => {
-    const anHourAgo = Date.now() - 3_600_000 - new Date().getTimezoneOffset() * 60_000;
-    return new Date(anHourAgo).toISOString().slice(0, 16);
-  });
-  await page.getByLabel("Since").fill(since);
+  await page.getByLabel("Period").selectOption("Last hour");
   await see(page, "20 found");
   await press(page, "Replay");
   await dialog.getByLabel("Messages per second").fill("10");
@@ -88,7 +85,44 @@ annStep("a retry of the shared dead letter queue takes only the team's own", asy
   assert.equal(await buttons(page, /^(Pause|Delete queue)$/), 0);
   await press(page.getByRole("group", { name: "Actions on messages" }), "Retry");
   await press(page.getByRole("dialog"), "Retry");
-  await see(page, "Retried 3 messages.");
+  await see(page, "Retried 3 messages.", "No matching messages", "dead letters of other teams");
+  await visit(page, "dead-letters");
+  await press(page, "Retry");
+  await press(page.getByRole("dialog"), "Retry");
+  await see(page.getByRole("dialog"), "None of the messages that are in the queue now belongs to");
 });
+
+annStep("another team's job cannot be deleted", async (page) => {
+  await visit(page, "jobs");
+  await see(page.locator("tbody"), "billing.new");
+  assert.equal(await buttons(page, "Delete"), 0);
+});
+
+annStep("an error that quotes another team's message is withheld", async (page) => {
+  await visit(page, "events");
+  await see(page, "the details need the permission to read these messages");
+});
+
+step(
+  "open pages drop the messages of a team that their user has left",
+  async (page) => {
+    await visit(page, "queue", { name: "queue://ActiveMQ.DLQ", grep: "4711" });
+    await see(page, "foreign-secret");
+    await withRoles(setting.users, "bob", "hopwire-operator, shop");
+    await lose(page, "foreign-secret");
+    await see(page, "No matching messages");
+
+    // The other broker withdraws the permission by itself.
+    await withRoles(setting.users, "bob", "hopwire-operator, shop, billing");
+    await see(page, "foreign-secret");
+    await visit(page, "queue", { name: "queue://billing.new", place: "consumed" });
+    await follow(page, /^ID:/);
+    await see(page, `Message on ${setting.other}`, "foreign-secret");
+    await withRoles(setting.otherUsers, "bob", "hopwire-operator, shop");
+    await see(page.getByRole("alert"), "not authorized");
+    await lose(page, "foreign-secret");
+  },
+  { user: { ...ann, username: "bob" }, failures: /403/ },
+);
 
 after(() => browser.close());

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
 	"hopwire/test/kit/certs"
@@ -24,7 +25,10 @@ import (
 // markup is used as a name, a header and a body. It would load an image if it became HTML.
 const markup = `<img src=x onerror=alert(1)>"'&amp;#%2F`
 
-const consoleUsers = "operator: hunter22, admin\nviewer: letmelook, user\n"
+const consoleUsers = "operator: hunter22, admin\nviewer: letmelook, user\nleaver: goodbye1, admin\n"
+
+// keepInvoices is the policy that careful.js needs.
+const keepInvoices = `<policyEntry queue="invoices" keepConsumed="3600000"/>`
 
 // network is edge <-> hub -> legacy. The hub also has a bridge to a broker that never starts.
 type network struct {
@@ -34,6 +38,8 @@ type network struct {
 	member                    string // URL of a member of a replicated store, whose group never starts
 	master                    string // URL of the master of a group without bridges
 	follower                  string // URL of a slave of that master
+	restart                   string // URL that kills and restarts that master
+	users                     string // the file of all consoles' users
 }
 
 func startNetwork(t *testing.T) *network {
@@ -42,7 +48,8 @@ func startNetwork(t *testing.T) *network {
 		address = fmt.Sprintf("127.0.0.1:%d", broker.FreePort(t))
 		return "http://" + address + "/", []string{"--http", address, "--http-users", users}
 	}
-	n := &network{legacy: broker.Start(t, broker.ActiveMQ, broker.Options{Name: "legacy"}),
+	n := &network{users: users,
+		legacy: broker.Start(t, broker.ActiveMQ, broker.Options{Name: "legacy"}),
 		absent: broker.New(t, broker.Hopwire, broker.Options{Name: "absent"})}
 	edge := broker.Options{Name: "edge"}
 	n.edgeConsole, edge.Flags = serve()
@@ -70,17 +77,16 @@ func startNetwork(t *testing.T) *network {
 		</persistenceAdapter></broker>`, own, broker.FreePort(t))}
 	n.member, member.Flags = serve()
 	broker.New(t, broker.Hopwire, member).Launch()
-	n.master, n.follower = startGroup(t, serve)
+	n.startGroup(t, serve)
 	return n
 }
 
-// startGroup starts three members, and kills a slave. It returns the URLs of the others' consoles.
-// The master has a queue without a consumer, and half as many connections as it admits.
-func startGroup(t *testing.T, serve func() (address string, flags []string),
-) (ofMaster, ofSlave string) {
+// startGroup starts three members, and kills a slave. The master has a queue without a consumer, six
+// consumed messages, and half as many connections as it admits.
+func (n *network) startGroup(t *testing.T, serve func() (address string, flags []string)) {
 	var consoles []string
 	g := membership.Start(t, membership.Options{
-		Broker: broker.Options{Name: "trio", Transport: "maximumConnections=4"},
+		Broker: broker.Options{Name: "trio", Transport: "maximumConnections=4", Policy: keepInvoices},
 		Adapt: func(_ int, o *broker.Options) {
 			console, flags := serve()
 			consoles = append(consoles, console)
@@ -90,8 +96,27 @@ func startGroup(t *testing.T, serve func() (address string, flags []string),
 	master := slices.Index(members, g.Master())
 	members[(master+1)%len(members)].Kill9()
 	connect(t, members[master], "shop").send("parcels", numbered(t, 12)...)
-	connect(t, members[master], "desk").send("returns", numbered(t, 2)...)
-	return consoles[master], consoles[(master+2)%len(members)]
+	desk := connect(t, members[master], "desk")
+	desk.send("returns", numbered(t, 2)...)
+	desk.send("invoices", numbered(t, 6)...)
+	invoices := must.Get(desk.session.Consumer(t.Context(), client.Queue("invoices")))(t)
+	for range 6 {
+		must.Get(invoices.Receive(t.Context()))(t)
+	}
+	must.OK(t, invoices.Close())
+	n.master = consoles[master]
+	n.follower = consoles[(master+2)%len(members)]
+	n.restart = onRequest(t, func() {
+		members[master].Kill9()
+		members[master].Launch()
+	})
+}
+
+// onRequest returns a URL with which a step in the browser calls f.
+func onRequest(t *testing.T, f func()) string {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { f() }))
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 // behindPrefix starts a reverse proxy, and returns the URL at which it has the console.
@@ -110,7 +135,8 @@ func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
 	n.populate(t)
 	runSteps(t, "all.js", map[string]string{"console": n.console, "slave": n.slave, "view": "hub",
 		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
-		"member": n.member, "edge": n.edgeConsole, "master": n.master, "follower": n.follower})
+		"member": n.member, "edge": n.edgeConsole, "master": n.master, "follower": n.follower,
+		"restart": n.restart, "users": n.users})
 }
 
 // runSteps runs a file of console/test, which finds the setting in step.js.

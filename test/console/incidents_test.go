@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
@@ -44,6 +46,9 @@ func TestTheFindingsOfIncidentsAreTrueInTheBrowser(t *testing.T) {
 	awaitLinks(t, mesh[2], 1)
 	alone, reloading := startWithConsole(t, broker.Options{Name: "alone",
 		Plugins: `<runtimeConfigurationPlugin checkPeriod="100"/>`})
+	sleeper := connect(t, alone, "sleeper")
+	must.Get(sleeper.session.Consumer(t.Context(), client.Queue("hung")))(t)
+	sleeper.send("hung", numbered(t, 3)...)
 	runSteps(t, "incidents.js", map[string]string{"console": consoles[1], "stopped": consoles[2],
 		"reloading": reloading, "file": filepath.Join(alone.Dir(), "activemq.xml")})
 }

@@ -22,6 +22,7 @@ type securedMesh struct {
 	dir     string
 	hosts   []string
 	console string // of the first host
+	running []*child.Process
 }
 
 // startSecuredMesh lets edit change each host's directory conf first. The files have fixed ports,
@@ -40,9 +41,8 @@ func startSecuredMesh(t *testing.T, firstHost int, edit func(conf string)) *secu
 		t.Fatalf("hopwire init: %v\n%s", err, out)
 	}
 	for _, host := range m.hosts {
-		conf := filepath.Join(m.dir, host, "conf")
-		edit(conf)
-		t.Cleanup(child.Start(t, m.command("start", filepath.Join(conf, "activemq.xml"))).Kill)
+		edit(filepath.Join(m.dir, host, "conf"))
+		m.running = append(m.running, m.start(host))
 	}
 	m.console = cluster.ConsoleURL(m.hosts[0])
 	wait.For(t, wait.Timeout, "the whole mesh", func() (string, bool) {
@@ -54,14 +54,31 @@ func startSecuredMesh(t *testing.T, firstHost int, edit func(conf string)) *secu
 	return m
 }
 
+func (m *securedMesh) start(host string) *child.Process {
+	p := child.Start(m.t, m.command("start", filepath.Join(m.dir, host, "conf", "activemq.xml")))
+	m.t.Cleanup(p.Kill)
+	return p
+}
+
 func (m *securedMesh) command(args ...string) *exec.Cmd { return broker.Command(m.t, args...) }
 
 func TestActionsAreExactOnAMeshOfInit(t *testing.T) {
-	m := startSecuredMesh(t, 1, func(string) {})
+	m := startSecuredMesh(t, 1, func(conf string) {
+		replaceIn(t, conf+"/activemq.xml", `<policyEntry queue=">"`,
+			keepInvoices+`<policyEntry queue=">"`)
+	})
+	m.asApplication(0, "producer invoices --message number --messageCount 6")
+	for host := range m.hosts {
+		m.asApplication(host, "consumer invoices --limit 3")
+	}
+	restart := onRequest(t, func() {
+		m.running[1].Kill()
+		m.start(m.hosts[1])
+	})
 	secret := func(name string) string {
 		return strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(m.dir, name)))(t)))
 	}
 	runSteps(t, "secured.js", map[string]string{"console": m.console + "/", "first": m.hosts[0],
 		"other": m.hosts[1], "password": secret("admin/console-password"),
-		"appPassword": secret("applications/password")})
+		"appPassword": secret("applications/password"), "restart": restart})
 }

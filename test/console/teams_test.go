@@ -33,7 +33,8 @@ func TestATeamFollowsItsGuideOnASecuredMesh(t *testing.T) {
 			strings.TrimSuffix(policy, end)+` expireMessagesPeriod="200"`)
 		replaceIn(t, conf+"/activemq.xml", "</authorizationEntries>", entries+"</authorizationEntries>")
 		replaceIn(t, conf+"/console-users.properties", "\nadmin:",
-			"\n"+strings.Replace(user, "PASSWORD", annPassword, 1)+"admin:")
+			"\n"+strings.Replace(user, "PASSWORD", annPassword, 1)+
+				"bob: "+annPassword+", hopwire-operator, shop, billing\nadmin:")
 	})
 	m.workForADay()
 
@@ -58,8 +59,13 @@ func TestATeamFollowsItsGuideOnASecuredMesh(t *testing.T) {
 
 	m.fail(0, "orders.late", "order 9", 3)
 	m.awaitCount("ActiveMQ.DLQ", 5)
+	m.asApplication(0, "send billing.new '"+foreignText+" later' -p AMQ_SCHEDULED_DELAY:long=3600000")
+	m.asApplication(0, "send billing.new refused -p AMQ_SCHEDULED_DELAY="+foreignText+" || true")
+	users := func(host int) string {
+		return filepath.Join(m.dir, m.hosts[host], "conf", "console-users.properties")
+	}
 	runSteps(t, "teams.js", map[string]string{"console": m.console + "/", "password": annPassword,
-		"other": m.hosts[1]})
+		"other": m.hosts[1], "users": users(0), "otherUsers": users(1)})
 	m.awaitCount("ActiveMQ.DLQ", 2)
 }
 

@@ -4,9 +4,9 @@ import { get, post } from "../api/client";
 import { type Coverage, reportOf } from "../api/coverage";
 import type { Destination } from "../api/lists";
 import { usesOf } from "../api/permissions";
-import { isTopic, physicalName, plural } from "../format";
+import { isTopic, physicalName, plural, respell, sentence } from "../format";
 import { destinationHref, go, href, param } from "../route";
-import { Action } from "../ui/basics";
+import { Action, Notice } from "../ui/basics";
 import { act, ask, Field } from "../ui/dialog";
 import { allBrokers, onBrokers, view } from "../view";
 import { askToApply } from "./messages";
@@ -23,10 +23,14 @@ export function askToCreate(kind: "queue" | "topic") {
     body: <Field label="Name" name="name" required />,
     confirm: "Create",
     async run({ field, signal }) {
-      const name = `${kind}://${physicalName(field("name").trim())}`;
+      const typed = respell(field("name"));
+      if (typed !== physicalName(typed) && !typed.startsWith(`${kind}://`)) {
+        throw new Error(`${typed} is not the name of a ${kind}.`);
+      }
+      const name = `${kind}://${physicalName(typed)}`;
       const exists = await get(
         "destinations",
-        { search: field("name").trim(), limit: 1000 },
+        { search: physicalName(typed), limit: 1000 },
         signal,
         broker,
       ).then(({ items }) => items.some((item) => item.name === name));
@@ -38,22 +42,54 @@ export function askToCreate(kind: "queue" | "topic") {
   });
 }
 
+/** usersOf lists what keeps a broker from deleting a destination, or is "". */
+function usersOf({ consumers, durables, networkConsumers }: Destination): string {
+  const users = Object.entries({
+    consumer: consumers,
+    "durable subscription": durables,
+    "bridge subscription": networkConsumers,
+  });
+  return users.flatMap(([noun, n]) => (n > 0 ? [plural(n, noun)] : [])).join(" and ");
+}
+
+function Losses({ of: { name, size, kept, scheduled } }: { of: Destination }) {
+  const consumed = kept?.messages
+    ? ` and the ${plural(kept.messages, "consumed message")} that it keeps`
+    : "";
+  const content = isTopic(name) ? "any retained message" : `its ${plural(size, "message")}`;
+  return (
+    <>
+      <p>
+        This also deletes {content}
+        {consumed}, and cannot be undone.
+      </p>
+      {!!scheduled && (
+        <p>Not deleted: {plural(scheduled, "scheduled message")}, which will create it again.</p>
+      )}
+    </>
+  );
+}
+
 function askToDelete(destination: Destination, broker: string, coverage: Coverage) {
-  const { name, size, backlog, cutoff, parts = [] } = destination;
+  const { name, cutoff, parts = [] } = destination;
+  const users = usersOf(destination);
   const kind = isTopic(name) ? "topic" : "queue";
   const reached = parts.map((part) => part.broker);
   const reach = { ...queueScope(destination, broker, coverage), reached };
   ask({
     title: `Delete ${kind} ${physicalName(name)}${onReached(reach)}?`,
-    body: (
+    body: users ? (
+      <Notice tone="warn">
+        It cannot be deleted while it has {users}. Disconnect its consumers
+        {destination.durables > 0 && ", and delete its subscriptions under Subscribers"} first.
+      </Notice>
+    ) : (
       <>
-        <p>
-          This also deletes its {plural(Math.max(size, backlog), "message")}, and cannot be undone.
-        </p>
+        <Losses of={destination} />
         <Missed of={reach} />
       </>
     ),
-    confirm: `Delete ${kind}`,
+    confirm: users ? undefined : `Delete ${kind}`,
     danger: true,
     async run() {
       const result =
@@ -61,7 +97,8 @@ function askToDelete(destination: Destination, broker: string, coverage: Coverag
           ? await post("all/destinations/delete", { name, cutoffs: cutoffsOf(destination) })
           : { ...(await post("destinations/delete", { name, cutoff }, broker)), complete: true };
       const dropped = plural(result.dropped, "message");
-      const report = reportOf(result, `Deleted ${name} with ${dropped}. ${result.remark ?? ""}`);
+      const remark = result.remark ? sentence(result.remark) : "";
+      const report = reportOf(result, `Deleted ${name} with ${dropped}. ${remark}`);
       go(href(kind + "s", { at: param("at") }));
       return report;
     },
@@ -85,7 +122,11 @@ export function DestinationActions(props: { destination: Destination; coverage: 
   const { name, paused } = destination;
   const queue = !isTopic(name);
   const broker = view.value;
-  const purge = () => askToApply("delete", queueScope(destination, broker, coverage));
+  const isFiltered = ["selector", "grep", "group", "since", "until", "place"].some(param);
+  const about = isFiltered
+    ? "Purge takes all waiting messages, whatever the list shows."
+    : undefined;
+  const purge = () => askToApply("delete", { ...queueScope(destination, broker, coverage), about });
   const { send, manage, onlyOwnDeadLetters } = usesOf(destination);
   const ownsIt = manage && !onlyOwnDeadLetters;
   return (

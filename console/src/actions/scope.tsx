@@ -7,6 +7,7 @@ import type { Destination, Placed } from "../api/lists";
 import { mayHaveOthers } from "../api/permissions";
 import type { Match } from "../api/schema";
 import { Notice } from "../ui/basics";
+import { describeOrigin } from "../format";
 import { onBrokers, remote } from "../view";
 
 /** Conditions select the messages of a queue that meet all of them. */
@@ -23,7 +24,9 @@ export interface Scope {
   hasOthers?: boolean;
   /** typed has the two parts of the conditions' selector, as the operator has entered them. */
   typed?: { selector?: string; period: string };
-  /** about describes a group of dead letters. */
+  /** anywhere adds the dead letters and the consumed messages. Such a scope can only be exported. */
+  anywhere?: true;
+  /** about describes a group of dead letters, or what else the dialog must say about the messages. */
   about?: string;
   /** With allBrokers, reached names the brokers that are counted, and missed the others. */
   reached?: string[];
@@ -70,19 +73,24 @@ export function queueScope(queue: Destination, broker: string, coverage: Coverag
 export function rowsScope(
   source: Pick<Conditions, "queue" | "consumed">,
   broker: string,
-  rows: Placed<Pick<Match, "id" | "entry">>[],
+  rows: Placed<Pick<Match, "id" | "entry" | "origin">>[],
 ): Scope {
   const ids = [...new Set(rows.map(({ id }) => id))];
   const reached = [...new Set(rows.flatMap((row) => row.broker ?? []))];
+  const origins = [
+    ...new Set(rows.flatMap(({ origin }) => (origin ? describeOrigin(origin) : []))),
+  ];
+  const about = origins.length > 0 ? `Failed in ${listOfNames(origins)}.` : undefined;
   if (reached.length > 1) {
     const entries = rows.map((row) => `${row.entry ?? ""}:${row.broker}`);
-    return { conditions: { ...source, ids, entries }, broker, count: rows.length, reached };
+    return { conditions: { ...source, ids, entries }, broker, count: rows.length, reached, about };
   }
   const entries = rows.flatMap(({ entry }) => entry ?? []);
   return {
     conditions: { ...source, ids, entries: entries.length > 0 ? entries : undefined },
     broker: reached.length > 0 ? remote(reached[0]) : broker,
     count: rows.length,
+    about,
   };
 }
 

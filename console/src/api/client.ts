@@ -1,5 +1,6 @@
 // Typed requests to the broker's JSON API.
 
+import { signal as state } from "@preact/signals";
 import type { Coverage } from "./coverage";
 import type * as T from "./schema";
 
@@ -48,14 +49,39 @@ export function apiUrl(path: string, params: object = {}, broker = ""): string {
   return new URL(`api/v1/${at}${path}${queryString(params)}`, base).href;
 }
 
+/** loginRefused is set when the opened broker has refused the login, until the page is reloaded. */
+export const loginRefused = state(false);
+const invalidLogin = "The login is no longer valid. Reload the page to log in again.";
+/** refusals has the other brokers that have refused the login, by their part of a URL. */
+const refusals = new Map<string, ApiError>();
+
+/** request never repeats a refused login, because each attempt is a warning in a broker's log. */
 async function request(url: string, init: RequestInit): Promise<Response> {
+  const { pathname, searchParams } = new URL(url);
+  const at = /\/api\/v1\/at\/([^/]+)\//.exec(pathname)?.[1] ?? "";
+  const refusal = loginRefused.peek() ? new ApiError(invalidLogin, 401) : refusals.get(at);
+  if (refusal) throw refusal;
   const response = await fetch(url, init).catch(() => {
-    throw new ApiError("The broker does not answer.", 0);
+    const doubt = init.method === "POST" ? " It may still have received the request." : "";
+    throw new ApiError(`The broker does not answer.${doubt}`, 0);
   });
   if (response.ok) return response;
+  // A request with the parameter login has only offered a login, which the user has declined.
+  if (response.status === 401 && !at && !searchParams.has("login")) {
+    loginRefused.value = true;
+    throw new ApiError(invalidLogin, 401);
+  }
   // A proxy's error page is not a problem document.
   const problem: { detail?: string } = await response.json().catch(() => ({}));
-  throw new ApiError(problem.detail ?? `The answer was HTTP ${response.status}.`, response.status);
+  const { detail = `The answer was HTTP ${response.status}.` } = problem;
+  if (at && detail.includes(" refuses the login: ")) {
+    refusals.set(at, new ApiError(`${detail}; reload the page to try again`, response.status));
+  }
+  throw new ApiError(detail, response.status);
+}
+
+export async function readText(url: string): Promise<string> {
+  return (await request(url, {})).text();
 }
 
 export async function get<P extends Query>(
@@ -92,7 +118,9 @@ export async function signOut() {
 async function* serverEvents(response: Response) {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
-  for (let chunk = await reader?.read(); chunk && !chunk.done; chunk = await reader?.read()) {
+  // A broken connection ends the events like a closed one, and the caller misses the last event.
+  const read = () => reader?.read().catch(() => undefined);
+  for (let chunk = await read(); chunk && !chunk.done; chunk = await read()) {
     const blocks = (rest + chunk.value).split("\n\n");
     rest = blocks.pop() ?? "";
     for (const block of blocks) {
@@ -119,7 +147,7 @@ async function follow<Sofar>(
     if (name === "done") return sofar;
     progress(sofar);
   }
-  throw new ApiError(`The connection ended early. ${lost}`, 0);
+  throw new ApiError(`The connection ended early. ${lost}`.trim(), 0);
 }
 
 /** allBrokers stands for the whole network where a broker's name is expected. */
@@ -136,7 +164,10 @@ export function messagesUrl(
 
 /** ApplyRequest has maxSequence and cutoff for one broker, or their plurals for all. */
 export type ApplyRequest = T.MessageRequest &
-  Pick<T.Changes["all/messages/apply"]["request"], "maxSequences" | "cutoffs">;
+  Pick<T.Changes["all/messages/apply"]["request"], "maxSequences" | "cutoffs" | "positions">;
+
+/** Outcome has the position of one broker's next step, or the positions of all brokers. */
+type Outcome = T.Applied & Coverage & { positions?: string[]; interrupted?: string[] };
 
 /** apply deletes, moves, copies or retries messages. Aborting the signal stops it. */
 export async function apply(
@@ -144,10 +175,11 @@ export async function apply(
   broker: string,
   progress: (sofar: T.Applied) => void,
   signal: AbortSignal,
-): Promise<T.Applied & Coverage> {
+): Promise<Outcome> {
   const url = messagesUrl("messages/apply", {}, broker);
   const response = await postJson(url, body, "text/event-stream", signal);
-  return follow(response, progress, "Some messages may have been processed.");
+  const isInSteps = body.begin || body.position || body.positions;
+  return follow(response, progress, isInSteps ? "" : "Some messages may have been processed.");
 }
 
 /** Found is the result of a search of one broker, or of all. */

@@ -55,6 +55,9 @@ export class PartlyDone extends Error {
   }
 }
 
+/** Unfinished is an action that was stopped or has broken off, and that can be continued. */
+export class Unfinished extends PartlyDone {}
+
 /** reportOf returns the report of a complete action, and throws PartlyDone for any other. */
 export function reportOf(result: Coverage, report: string): string {
   if (isPartial(result)) throw new PartlyDone(report, gapsOf(result));

@@ -95,13 +95,8 @@ function connect(stream: boolean): () => void {
       const error = asApiError(cause);
       // The broker sends a browser without a session to the identity provider.
       if (error.status === 401 && session.peek()?.singleSignOn) return location.reload();
-      // Each further attempt would be a failed login in the broker's log.
-      if (error.status === 401) {
-        outage.value = "The login is no longer valid. Reload the page to log in again.";
-        return;
-      }
       outage.value = error.message;
-      return reopenAfter(retryMs);
+      return error.status === 401 ? undefined : reopenAfter(retryMs);
     }
     if (stopped.signal.aborted) return;
     if (!stream) return reopenAfter(pollMs());

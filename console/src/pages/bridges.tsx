@@ -2,7 +2,8 @@
 
 import { ConnectorSwitch } from "../actions/connectors";
 import { overview } from "../api/live";
-import type { Bridge } from "../api/schema";
+import { useAskedBroker } from "../api/query";
+import type { Bridge, Incoming } from "../api/schema";
 import { count, duration, words } from "../format";
 import { isUp } from "../map/graph";
 import { href, param } from "../route";
@@ -10,6 +11,7 @@ import { Badge, Card, Count, Empty, Name, PageHeader } from "../ui/basics";
 import { HistoryOf } from "../ui/history";
 import { BridgeLink } from "../ui/incidents";
 import { type Column, PagedTable, pageOf, pageSize, SearchField } from "../ui/table";
+import { onBrokers } from "../view";
 
 /** blockage says why a running bridge does not forward, or is "". */
 function blockage({ silentMs, parked }: Bridge): string {
@@ -110,21 +112,60 @@ function Bridges({ all }: { all: Bridge[] }) {
   );
 }
 
+const incomingColumns: Column<Incoming>[] = [
+  {
+    label: "Peer",
+    kind: "main",
+    cell: (row) => (
+      <>
+        <BridgeLink peer={row.peer} />
+        <small>
+          <Name text={row.address} />
+        </small>
+      </>
+    ),
+  },
+  {
+    label: "State",
+    kind: "wide",
+    cell: (row) => (
+      <span class="inline">
+        <Badge tone={row.away ? "bad" : "good"}>{row.away ? "away" : "connected"}</Badge>
+        <span class="muted">for {duration(row.sinceMs)}</span>
+      </span>
+    ),
+  },
+  { label: "Received", kind: "number", cell: (row) => <Count n={row.received} /> },
+];
+
 export function BridgesPage() {
+  const incoming = overview.value?.status.incoming ?? [];
   return (
     <>
       <PageHeader title="Bridges" />
       <Bridges all={overview.value?.status.bridges ?? []} />
+      {incoming.length > 0 && (
+        <Card title="Bridges from other brokers">
+          <PagedTable
+            name="incoming"
+            result={{ data: pageOf(incoming, "incoming") }}
+            rowKey={(row) => `${row.peerId} ${row.clientId}`}
+            columns={incomingColumns}
+            empty={null}
+          />
+        </Card>
+      )}
     </>
   );
 }
 
 export function BridgePage() {
   const name = param("name");
+  const broker = useAskedBroker();
   return (
     <>
       <PageHeader
-        title={`Bridge to ${name}`}
+        title={`Bridge to ${name}${onBrokers(broker)}`}
         parent={{ label: "Bridges", href: href("bridges") }}
       />
       <HistoryOf bridge={name} />

@@ -1,8 +1,10 @@
 // Browsing and searching the messages of a queue.
 
 import { useEffect, useState } from "preact/hooks";
-import { ExportLink, MessageActions } from "../actions/messages";
+import { ExportLink } from "../actions/export";
+import { MessageActions } from "../actions/messages";
 import { type Counted, countedScope, rowsScope, type Scope, searchScope } from "../actions/scope";
+import { usePermissionCheck } from "../api/access";
 import type { QueryParams } from "../api/client";
 import type { Coverage } from "../api/coverage";
 import { type Destination, everyFanOut, type Placed } from "../api/lists";
@@ -12,20 +14,21 @@ import type { Message } from "../api/schema";
 import { useSearch } from "../api/search";
 import { count, isDeadLetterQueue } from "../format";
 import { param, setParams } from "../route";
-import { Button, Empty, Loaded } from "../ui/basics";
-import { describePeriod, PeriodFields, withPeriod } from "../ui/period";
+import { Button, Empty, Loaded, Name, Notice } from "../ui/basics";
+import { describePeriod, PeriodFields, periodProblem, withPeriod } from "../ui/period";
 import { Choice, pageOf, Pager, paging, SearchField, Table } from "../ui/table";
 import { Incomplete, withBroker } from "../ui/view";
-import { allBrokers, showsAll, view } from "../view";
+import { allBrokers, remote, showsAll, view } from "../view";
 import { KeptNote } from "./kept";
-import { asMatch, checkColumn, columnsOf, keyOf, type Listed, type Row } from "./rows";
-import { DeadLetterGroups, SearchProgress, SearchSummary } from "./search";
+import { asMatch, checkColumn, columnsOf, keyOf, type Listed } from "./rows";
+import { DeadLetterGroups, revisionOf, SearchProgress, SearchSummary } from "./search";
+import { useTicks } from "./ticks";
 
 const previewBytes = 160;
 /** A search lists this many messages. Its actions apply to all that it has found. */
 const listedMatches = 500;
 
-type Typed = Partial<Record<"grep" | "selector", string>>;
+type Typed = Partial<Record<"grep" | "selector" | "since" | "until", string>>;
 
 function Conditions({ onType }: { onType: (typed: Typed) => void }) {
   return (
@@ -53,7 +56,7 @@ function Conditions({ onType }: { onType: (typed: Typed) => void }) {
         onEnter
         onType={(selector) => onType({ selector })}
       />
-      <PeriodFields />
+      <PeriodFields onType={(name, text) => onType({ [name]: text })} />
       {param("group") && (
         <Button icon="close" onClick={() => setParams({ group: "", offset: 0 })}>
           One group
@@ -64,10 +67,18 @@ function Conditions({ onType }: { onType: (typed: Typed) => void }) {
   );
 }
 
+const ofOthers =
+  "The queue's figures also count the dead letters of other teams, which you may not read.";
+
 const isDeadLetter = ({ originalDestination, properties }: Message) =>
   !!originalDestination && properties.some(({ name }) => name === "dlqDeliveryFailureCause");
 
-type MessageList = { total: number; more: boolean; items: Placed<Message>[] } & Counted;
+type MessageList = {
+  total: number;
+  more: boolean;
+  consumed?: boolean;
+  items: Placed<Message>[];
+} & Counted;
 
 function usePage(params: QueryParams<"messages">, live: boolean): Result<MessageList> {
   const all = showsAll.value;
@@ -81,6 +92,12 @@ function newGaps(of: Coverage | undefined, named: Coverage): Coverage | undefine
   const isNamed = (name: string) => named.unanswered?.some(({ broker }) => broker === name);
   const unanswered = of?.unanswered?.filter(({ broker }) => !isNamed(broker));
   return unanswered?.length || of?.crossed ? { ...of, unanswered } : undefined;
+}
+
+/** useApplied forgets the typed text of a field when the field is given its parameter's new value. */
+function useApplied(name: keyof Typed, setTyped: (change: (old: Typed) => Typed) => void) {
+  const applied = param(name);
+  useEffect(() => setTyped((old) => ({ ...old, [name]: undefined })), [name, applied, setTyped]);
 }
 
 const places: [string, string][] = [
@@ -107,11 +124,15 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
   const searching = !!(grep ?? group ?? anywhere);
   const { offset, limit } = paging();
   const broker = anywhere ? allBrokers : view.value;
-  const [ticked, setTicked] = useState<Row[]>([]);
-  useEffect(() => setTicked([]), [queue, broker, place, selector, grep, group, filter.ignoreCase]);
+  const conditions = JSON.stringify([view.value, selector, grep, group, filter.ignoreCase]);
+  const [ticked, setTicked] = useTicks(queue, conditions, place);
+  usePermissionCheck(destination.parts?.flatMap((part) => remote(part.broker) || []) ?? []);
+  const problem = periodProblem();
   const [typed, setTyped] = useState<Typed>({});
-  useEffect(() => setTyped((old) => ({ ...old, selector: undefined })), [selector]);
-  useEffect(() => setTyped((old) => ({ ...old, grep: undefined })), [grep]);
+  useApplied("selector", setTyped);
+  useApplied("grep", setTyped);
+  useApplied("since", setTyped);
+  useApplied("until", setTyped);
   const isUnapplied = Object.entries(typed).some(
     ([name, text]) => text !== undefined && text !== param(name),
   );
@@ -125,7 +146,9 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
   // The pages of a selector are browsed, and a search counts its matches.
   const filters = searching || !!selector || mayHaveOthers(destination);
   const listed = searching ? listedMatches : 1;
-  const search = useSearch(filters ? { ...filter, anywhere, limit: listed } : null, broker);
+  const request = filters && !problem ? { ...filter, anywhere, limit: listed } : null;
+  // The count of a team's own dead letters follows the live list.
+  const search = useSearch(request, broker, live ? revisionOf(destination) : "");
   const matches = search.data?.items ?? [];
   const found = search.state === "done" ? search.data : undefined;
   const rows = searching ? pageOf(matches).items : browsed.map(asMatch);
@@ -136,11 +159,15 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
   if (ticked.length > 0) {
     scope = rowsScope({ queue, consumed }, broker, ticked);
     label = `${count(ticked.length)} selected`;
+  } else if (found && anywhere) {
+    const missed = found.unanswered?.map((x) => x.broker);
+    scope = { conditions: filter, broker, anywhere, count: found.matched, missed };
+    label = `${count(found.matched)} found`;
   } else if (found) {
     const entered = { selector: given("selector"), period: describePeriod() };
     scope = { ...searchScope(filter, broker, found), typed: entered };
     label = `${count(found.matched)} found`;
-  } else if (!filters && page.data) {
+  } else if (!filters && page.data && !!page.data.consumed === !!consumed) {
     scope = {
       ...countedScope({ queue, consumed }, broker, page.data.total, page.data),
       isWholeQueue: true,
@@ -154,27 +181,42 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
   const columns = withBroker<Listed>(columnsOf(queue, broker, place), anywhere);
   if (manage && !anywhere) columns.unshift(checkColumn(rows, ticked, setTicked));
   const table = <Table rows={rows} columns={columns} rowKey={keyOf} />;
-  const noMatch = <Empty icon="queue" title="No matching messages" />;
+  const hasOthers = !consumed && mayHaveOthers(destination);
+  const noMatch = (
+    <Empty icon="queue" title="No matching messages">
+      {hasOthers && ofOthers}
+    </Empty>
+  );
+  const toolbar = (
+    <div class="toolbar">
+      {!!kept?.periodMs && <Choice label="Messages shown" name="place" options={places} />}
+      <Conditions onType={(change) => setTyped((old) => ({ ...old, ...change }))} />
+      {isUnapplied && <span class="muted">Press Enter to apply</span>}
+      {!isUnapplied && !problem && scope && rows.length + ticked.length > 0 && (
+        <div class="actions" role="group" aria-label="Actions on messages">
+          <span class="muted">{label}</span>
+          {ticked.length > 0 && (
+            <Button icon="close" label="Clear the selection" onClick={() => setTicked([])} />
+          )}
+          <ExportLink scope={scope} />
+          {manage && !anywhere && (
+            <MessageActions scope={scope} retry={retry} after={() => setTicked([])} />
+          )}
+        </div>
+      )}
+    </div>
+  );
 
   return (
     <>
-      {dead && !!page.data?.total && (
-        <DeadLetterGroups queue={queue} total={page.data.total} mayRetry={manage} />
-      )}
-      <div class="toolbar">
-        {!!kept?.periodMs && <Choice label="Messages shown" name="place" options={places} />}
-        <Conditions onType={(change) => setTyped((old) => ({ ...old, ...change }))} />
-        {isUnapplied && <span class="muted">Press Enter to apply</span>}
-        {!isUnapplied && !anywhere && scope && rows.length > 0 && (
-          <div class="actions" role="group" aria-label="Actions on messages">
-            <span class="muted">{label}</span>
-            <ExportLink scope={scope} />
-            {manage && <MessageActions scope={scope} retry={retry} after={() => setTicked([])} />}
-          </div>
-        )}
-      </div>
+      {dead && !!page.data?.total && <DeadLetterGroups of={destination} mayRetry={manage} />}
+      {toolbar}
       <Incomplete of={newGaps(searching ? found : page.data, coverage)} />
-      {searching ? (
+      {problem ? (
+        <Notice tone="bad">
+          <Name text={problem} />
+        </Notice>
+      ) : searching ? (
         <>
           <SearchProgress of={search} />
           {rows.length > 0 ? table : found && noMatch}
@@ -205,6 +247,7 @@ export function Browser({ of: destination, coverage }: { of: Destination; covera
           )}
         </Loaded>
       )}
+      {hasOthers && !anywhere && rows.length > 0 && <p class="footnote">{ofOthers}</p>}
       {place && kept && <KeptNote of={kept} />}
     </>
   );

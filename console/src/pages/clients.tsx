@@ -1,14 +1,13 @@
 // Connections, with their consumers and producers.
 
-import { post } from "../api/client";
+import { Disconnect } from "../actions/connections";
 import { type Placed, useList } from "../api/lists";
 import { overview } from "../api/live";
 import { useAskedBroker, useQuery } from "../api/query";
 import type { Connection, Consumer, Producer } from "../api/schema";
 import { bytes, duration, plural, rate } from "../format";
-import { go, href, param } from "../route";
+import { href, param } from "../route";
 import {
-  Action,
   Badge,
   Card,
   ClientLink,
@@ -21,11 +20,10 @@ import {
   none,
   PageHeader,
 } from "../ui/basics";
-import { ask } from "../ui/dialog";
 import { flowColumns } from "../ui/load";
 import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
 import { atLeast, Elsewhere, Incomplete, ViewSelect, withBroker } from "../ui/view";
-import { onBrokers, remote, showsAll, view } from "../view";
+import { remote, showsAll, view } from "../view";
 
 type Owner = { destination: string } | { clientId: string };
 
@@ -133,25 +131,8 @@ export function Producers({ of }: { of: Owner }) {
 
 function CloseButton({ connection }: { connection: Placed<Connection> }) {
   const asked = useAskedBroker();
-  const broker = remote(connection.broker ?? asked);
-  const name = connection.clientId || connection.id;
-  const close = () =>
-    ask({
-      title: `Close the connection of ${name}${onBrokers(broker)}?`,
-      body: <p>Its unacknowledged messages are redelivered. A failover client reconnects.</p>,
-      confirm: "Close connection",
-      danger: true,
-      async run() {
-        await post("connections/close", { id: connection.id }, broker);
-        if (param("clientId")) go(href("connections"));
-        return `Closed the connection of ${name}.`;
-      },
-    });
-  return (
-    <Action kind="danger" onClick={close}>
-      Disconnect
-    </Action>
-  );
+  const { id, clientId, broker = asked } = connection;
+  return <Disconnect id={id} name={clientId || id} broker={remote(broker)} />;
 }
 
 function total(label: string, key: "sent" | "delivered" | "consumers" | "unacknowledged") {

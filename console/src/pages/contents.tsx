@@ -27,7 +27,7 @@ const previewChars = 200;
 const listedBodyBytes = 64 << 10;
 const listedSubscribers = 10;
 
-function Preview({ body }: { body: Body }) {
+export function BodyPreview({ body }: { body: Body }) {
   const text = textOf(body)?.slice(0, previewChars).replace(/\s+/g, " ");
   return (
     <span class="preview">
@@ -58,7 +58,7 @@ function MessageLine({ message, time, limit, onOpen }: LineProps) {
       <summary>
         <Icon name="next" />
         <time class="muted">{time}</time>
-        <Preview body={message.body} />
+        <BodyPreview body={message.body} />
         <span class="muted">{bytes(message.body.length)}</span>
       </summary>
       {open && <MessageView message={message} limit={limit} withId />}

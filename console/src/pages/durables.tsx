@@ -20,7 +20,12 @@ function askToDelete({ clientId, name, size, broker: holder }: Placed<Subscripti
   const broker = remote(holder ?? view.value);
   ask({
     title: `Delete subscription ${name} of ${clientId}${onBrokers(broker)}?`,
-    body: <p>This also deletes its {plural(size, "message")}, and cannot be undone.</p>,
+    body: (
+      <p>
+        This also deletes its {plural(size, "message")} and all that arrive until then, and cannot
+        be undone.
+      </p>
+    ),
     confirm: "Delete subscription",
     danger: true,
     async run() {

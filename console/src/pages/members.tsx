@@ -126,6 +126,7 @@ export function SlavePage({ of: { status, health }, group }: { of: Overview; gro
   const hasMaster = !!group.master && group.master !== group.address;
   const { error } = useQuery("attention", hasMaster ? { local: true, onlyCounts: true } : null);
   const isOutage = group.problem === "no-majority";
+  const { advice } = group;
   const about = isOutage
     ? "The group has no majority, so no member serves clients."
     : "Only the master shows queues and clients.";
@@ -133,9 +134,16 @@ export function SlavePage({ of: { status, health }, group }: { of: Overview; gro
     <>
       <PageHeader title={status.broker} about={about} />
       <Notice tone={isOutage ? "bad" : health.healthy && !error ? "plain" : "warn"}>
-        <Name text={sentence((hasMaster && error?.message) || status.waits || "")} />
+        <Name
+          text={sentence((hasMaster && error?.message) || advice?.text || status.waits || "")}
+        />
       </Notice>
       <Members group={group} />
+      {advice?.fix && (
+        <p class="fix">
+          <b>To fix:</b> <Name text={sentence(advice.fix)} />
+        </p>
+      )}
     </>
   );
 }

@@ -1,7 +1,8 @@
 // The page of one message.
 
 import { useMemo, useState } from "preact/hooks";
-import { ExportLink, MessageActions } from "../actions/messages";
+import { ExportLink } from "../actions/export";
+import { MessageActions } from "../actions/messages";
 import { rowsScope } from "../actions/scope";
 import { brokerName } from "../api/live";
 import { usesOf } from "../api/permissions";
@@ -10,6 +11,7 @@ import type { Body, Message, Property } from "../api/schema";
 import {
   bytes,
   dateTime,
+  describeOrigin,
   hexDump,
   indentJson,
   isDeadLetterQueue,
@@ -110,6 +112,7 @@ function Headers({ of: m, withId }: { of: Message; withId?: boolean }) {
         State: words(m.state),
         Destination: link(m.destination),
         "Original destination": link(m.originalDestination),
+        "Failed in": m.origin && describeOrigin(m.origin),
         "Reply to": link(m.replyTo),
         "Correlation id": correlationId && (
           <a href={href("trace", { by: "correlationId", search: correlationId })}>
@@ -200,13 +203,15 @@ export function MessagePage() {
   const message = result.data?.items[0];
   const broker = useAskedBroker();
   const scope = rowsScope({ queue, consumed }, broker, message ? [message] : []);
-  const queuePage = destinationHref(queue, param("from"));
+  // The parameter back has those of the list, which may be that of a dead letter's origin.
+  const list = Object.fromEntries(new URLSearchParams(param("back")));
+  const queuePage = list.name ? href("queue", list) : destinationHref(queue);
   return (
     <>
       <PageHeader
         title={`Message${onBrokers(broker)}`}
         about={<Name mono text={id} />}
-        parent={{ label: shortName(queue), href: queuePage }}
+        parent={{ label: shortName(list.name ?? queue), href: queuePage }}
       >
         {message && <ExportLink scope={scope} />}
         {message && manage && (

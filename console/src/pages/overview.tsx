@@ -57,7 +57,7 @@ function Figures({ of }: { of: Overview }) {
       <Stat label="Out" value={latest ? rate(latest.outPerSecond) : "–"}>
         {compact(s.totals.dequeued)} since the start
       </Stat>
-      <Stat label="Backlog" value={compact(counts.messages)}>
+      <Stat label="In queues" value={compact(counts.messages)}>
         {compact(counts.scheduled)} more scheduled
       </Stat>
       <Stat label="Connections" value={count(s.connections)}>
@@ -100,19 +100,22 @@ export function OverviewPage() {
   if (!overview.value) return null;
   const { status } = overview.value;
   const worst = worstOf(attention);
+  const members = status.group && <Members group={status.group} />;
+  const isGroupAtRisk = status.group?.members.some(({ condition }) => condition !== "ok");
   return (
     <>
       <PageHeader title={status.broker} about={`Running for ${duration(status.uptimeMs)}`}>
         {attention && <Badge tone={toneOf(worst)}>{worst ? "Needs attention" : "Healthy"}</Badge>}
       </PageHeader>
       {attention && attention.findings.length > 0 && <FindingList of={attention} />}
+      {isGroupAtRisk && members}
       <Figures of={overview.value} />
       <Machines />
       <div class="columns top">
         <LargestQueues />
         <Limits all={status.limits} />
       </div>
-      {status.group && <Members group={status.group} />}
+      {!isGroupAtRisk && members}
       <HistoryOf />
     </>
   );

@@ -2,8 +2,8 @@
 
 import type { Placed } from "../api/lists";
 import type { Match, Message } from "../api/schema";
-import { bytes, dateTime, printable, words } from "../format";
-import { href, param } from "../route";
+import { bytes, dateTime, describeOrigin, printable, textOf, words } from "../format";
+import { href, route } from "../route";
 import { Badge, Name } from "../ui/basics";
 import type { Column } from "../ui/table";
 
@@ -13,16 +13,18 @@ export type Row = Placed<Listed>;
 
 /** asMatch gives a browsed message the form of one that a search has found. */
 export function asMatch(message: Placed<Message>): Row {
-  const { id, entry, state, arrivedMs, priority, body, broker, consumed } = message;
-  const excerpt = { before: "", text: "", after: body.text ?? "" };
+  const { id, entry, state, arrivedMs, priority, body, broker, consumed, origin } = message;
+  const excerpt = { before: "", text: "", after: textOf(body) ?? "" };
   const content = { bodyType: body.type, length: body.length, ...excerpt };
-  return { id, entry, state, arrivedMs, priority, broker, consumed, ...content };
+  return { id, entry, state, arrivedMs, priority, broker, consumed, origin, ...content };
 }
 
 const oneLine = (text: string) => printable(text.replace(/\s+/g, " "));
 
 function Preview({ of: { bodyType, before, text, after } }: { of: Match }) {
-  if (bodyType !== "text" && !text) return <span class="muted">{bodyType}</span>;
+  // A search returns the beginning of any body, and leaves out the bytes that are not UTF-8.
+  const isText = bodyType === "text" || (bodyType === "bytes" && /^(?:\P{Cc}|\s)+$/u.test(after));
+  if (!isText && !text) return <span class="muted">{bodyType}</span>;
   return (
     <span class="preview">
       <bdi class="name mono">
@@ -45,7 +47,7 @@ export function columnsOf(queue: string, at: string, place: string): Column<Row>
       entry,
       consumed: !!consumed,
       at: broker,
-      from: param("at"),
+      back: route.value.params.toString(),
     });
   const hasBadge = (row: Row) => place === "anywhere" || (!place && row.state !== "pending");
   const consumer: Column<Row> = {
@@ -66,6 +68,11 @@ export function columnsOf(queue: string, at: string, place: string): Column<Row>
               <Name mono text={row.id} />
             </a>
           </small>
+          {row.origin && (
+            <small>
+              <Name text={`Failed in ${describeOrigin(row.origin)}`} />
+            </small>
+          )}
         </>
       ),
     },

@@ -5,6 +5,7 @@ import { askToApply } from "../actions/messages";
 import { searchScope } from "../actions/scope";
 import type { Found } from "../api/client";
 import { isPartial } from "../api/coverage";
+import type { Destination } from "../api/lists";
 import type { DeadLetterGroup } from "../api/schema";
 import { type Search, useSearch } from "../api/search";
 import { count, dateTime, plural, sentence, shortName } from "../format";
@@ -95,12 +96,16 @@ const groupedAtOnce = 20_000;
 /** More groups would push the messages off the first screen. */
 const firstGroups = 3;
 
-export function DeadLetterGroups(props: { queue: string; total: number; mayRetry: boolean }) {
-  const { queue, total, mayRetry } = props;
+/** revisionOf changes with the messages of a queue, unless that is too long to read again. */
+export const revisionOf = ({ size, enqueued }: Destination) =>
+  size <= groupedAtOnce ? `${size} ${enqueued}` : "";
+
+export function DeadLetterGroups({ of, mayRetry }: { of: Destination; mayRetry: boolean }) {
+  const { name: queue, size: total } = of;
   const [wanted, setWanted] = useState(total <= groupedAtOnce);
   const [all, setAll] = useState(false);
   // A limit of 0 would be left out of the request.
-  const search = useSearch(wanted ? { queue, limit: 1 } : null, view.value);
+  const search = useSearch(wanted ? { queue, limit: 1 } : null, view.value, revisionOf(of));
   const result = search.state === "done" ? search.data : undefined;
   if (result?.groups.length === 0) return null;
   return (
@@ -124,6 +129,9 @@ export function DeadLetterGroups(props: { queue: string; total: number; mayRetry
             and {plural(result.groups.length - firstGroups, "more group")}
           </Button>
         </p>
+      )}
+      {result && total > groupedAtOnce && result.total !== total && (
+        <p class="footnote">The queue has changed since it was grouped. Reload to count again.</p>
       )}
       {result && result.ungrouped > 0 && (
         <p class="footnote">{plural(result.ungrouped, "message")} did not fit into these groups.</p>

@@ -1,15 +1,18 @@
 // Following a message through the network.
 
-import { post } from "../api/client";
+import { asApiError, post } from "../api/client";
+import { listOfNames, reportOf } from "../api/coverage";
 import { brokerName } from "../api/live";
 import { everySurvey, useQuery } from "../api/query";
-import type { Trace, TraceStep } from "../api/schema";
+import type { Trace, TraceStep, Unanswered } from "../api/schema";
 import { clock, count, dateTime, duration, plural, shortName, words } from "../format";
 import { param } from "../route";
 import { Action, Badge, Card, Empty, Loaded, Name, PageHeader } from "../ui/basics";
 import { act, ask, NumberField } from "../ui/dialog";
 import { ReasonCode } from "../ui/reasons";
 import { Choice, SearchField } from "../ui/table";
+import { ViewSelect } from "../ui/view";
+import { remote, showsAll, view } from "../view";
 
 const maxSteps = 500;
 
@@ -80,39 +83,63 @@ export function TraceSteps({ trace }: { trace: Trace }) {
   );
 }
 
-function askToTrace() {
+type Recording = Trace["brokers"][number];
+
+/** setTracing changes the switch of each broker, and throws PartlyDone if only some obey. */
+async function setTracing(brokers: Recording[], oneIn: number): Promise<string> {
+  const unanswered: Unanswered[] = [];
+  for (const { broker } of brokers) {
+    await post("tracing", { oneIn }, remote(broker)).catch((cause: unknown) => {
+      if (brokers.length === 1) throw cause;
+      unanswered.push({ broker, why: asApiError(cause).message });
+    });
+  }
+  const changed = brokers.length - unanswered.length;
+  const where = brokers.length > 1 ? ` for ${plural(changed, "broker")}` : "";
+  const report = `Tracing is ${oneIn ? "on" : "off"}${where}.`;
+  return reportOf({ complete: unanswered.length === 0, unanswered }, report);
+}
+
+function askToTrace(brokers: Recording[]) {
   ask({
-    title: `Trace messages on ${brokerName.value}`,
+    title: `Trace messages on ${listOfNames(brokers.map(({ broker }) => broker))}`,
     body: (
-      <>
-        <p>Every other broker has its own switch.</p>
-        <NumberField
-          label="Record one message in"
-          name="oneIn"
-          min={1}
-          max={1_000_000_000}
-          defaultValue="1"
-          required
-        />
-      </>
+      <NumberField
+        label="Record one message in"
+        name="oneIn"
+        min={1}
+        max={1_000_000_000}
+        defaultValue="1"
+        required
+      />
     ),
     confirm: "Start tracing",
-    run: ({ field }) =>
-      post("tracing", { oneIn: Number(field("oneIn")) }).then(() => "Tracing is on."),
+    run: ({ field }) => setTracing(brokers, Number(field("oneIn"))),
   });
 }
 
-function Switch({ oneIn }: { oneIn: number }) {
-  const stop = () => act(post("tracing", { oneIn: 0 }), "Tracing is off.");
+/** Switch turns tracing on and off for the brokers of the view. */
+function Switch({ brokers }: { brokers: Recording[] }) {
+  const on = brokers.filter(({ oneIn }) => oneIn > 0);
+  const off = brokers.filter(({ oneIn }) => oneIn === 0);
+  const oneIn = Math.max(...on.map((x) => x.oneIn));
   const sample = oneIn === 1 ? "every message" : `1 message in ${count(oneIn)}`;
+  const where = brokers.length > 1 ? ` on ${on.length} of ${brokers.length} brokers` : "";
   return (
     <>
-      <Badge tone={oneIn ? "good" : "plain"}>
-        {oneIn ? `Recording ${sample}` : "Not recording"}
+      <Badge tone={on.length > 0 ? "good" : "plain"}>
+        {on.length > 0 ? `Recording ${sample}${where}` : "Not recording"}
       </Badge>
-      <Action icon={oneIn ? "pause" : "play"} onClick={oneIn ? stop : askToTrace}>
-        {oneIn ? "Stop tracing" : "Start tracing"}
-      </Action>
+      {on.length > 0 && (
+        <Action icon="pause" onClick={() => act(setTracing(on, 0), (report) => report)}>
+          Stop tracing
+        </Action>
+      )}
+      {off.length > 0 && (
+        <Action icon="play" onClick={() => askToTrace(off)}>
+          Start tracing
+        </Action>
+      )}
     </>
   );
 }
@@ -121,8 +148,10 @@ export function TracePage() {
   const search = param("search").trim();
   const by = param("by") === "correlationId" ? "correlationId" : "messageId";
   // The answer about any id also says which brokers are tracing.
-  const result = useQuery("trace", { [by]: search || "none" }, everySurvey);
-  const here = result.data?.brokers.find(({ broker }) => broker === brokerName.value);
+  const result = useQuery("trace", { [by]: search || "none" }, everySurvey, "");
+  const shown = result.data?.brokers.filter(
+    ({ broker }) => showsAll.value || broker === (view.value || brokerName.value),
+  );
   const tools = (
     <>
       <SearchField label="Id" placeholder="Paste an id and press Enter" onEnter />
@@ -140,9 +169,10 @@ export function TracePage() {
     <>
       <PageHeader
         title="Trace"
+        beside={<ViewSelect />}
         about="Follow a message through the Hopwire brokers that it passed."
       >
-        {here && <Switch oneIn={here.oneIn} />}
+        {!!shown?.length && <Switch brokers={shown} />}
       </PageHeader>
       <Card tools={tools}>
         {search ? (

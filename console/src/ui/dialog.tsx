@@ -3,8 +3,9 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { permissionChanges } from "../api/access";
 import { asApiError } from "../api/client";
-import { PartlyDone } from "../api/coverage";
+import { PartlyDone, Unfinished } from "../api/coverage";
 import { refresh } from "../api/query";
 import { printable, sentence } from "../format";
 import { Button, Notice, type Tone } from "./basics";
@@ -23,11 +24,14 @@ export interface Job {
 interface Question {
   title: string;
   body: ComponentChildren;
-  confirm: string;
+  /** Without confirm, the dialog only says why the action is not possible. */
+  confirm?: string;
   danger?: boolean;
   /** stopped says what holds if the user closes the dialog while the action runs. */
   stopped?: string;
-  /** run does the action, and returns the line that reports it. */
+  /** canContinue keeps the dialog open after a stop, because run may then throw Unfinished. */
+  canContinue?: boolean;
+  /** run does the action, and returns the line that reports it. After Unfinished, it continues. */
   run: (job: Job) => Promise<string>;
   /** dryRun changes nothing, and returns the line that says what run would do. */
   dryRun?: (job: Job) => Promise<string>;
@@ -43,7 +47,7 @@ export function ask(next: Question) {
   question.value = next;
 }
 
-function toast(tone: Tone, text: string) {
+export function toast(tone: Tone, text: string) {
   const id = ++lastToast;
   toasts.value = [...toasts.value.slice(-2), { id, tone, text }];
   setTimeout(() => (toasts.value = toasts.value.filter((t) => t.id !== id)), toastMs);
@@ -53,14 +57,19 @@ function toast(tone: Tone, text: string) {
 const partlyDone = signal<PartlyDone>();
 
 /** act runs an action that needs no confirmation. The report is the line about its success. */
-export function act<Result>(action: Promise<Result>, report: string | ((of: Result) => string)) {
+export function act<Result>(
+  action: Promise<Result>,
+  report: string | ((of: Result) => string),
+  reloads: "always" | "onFailure" = "always",
+) {
   action
     .then((result) => toast("good", typeof report === "string" ? report : report(result)))
     .catch((cause) => {
       if (cause instanceof PartlyDone) partlyDone.value = cause;
       else toast("bad", sentence(asApiError(cause).message));
+      if (reloads === "onFailure") refresh();
     })
-    .finally(refresh);
+    .finally(() => reloads === "always" && refresh());
 }
 
 /** PartlyDoneDialog offers no second attempt, because that would copy some messages twice. */
@@ -97,13 +106,33 @@ function unfoldLogin(dialog: HTMLDialogElement | null) {
   fields.querySelector("input")?.focus();
 }
 
-function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question) {
+function Dialog({ title, body, confirm, danger, stopped, canContinue, run, dryRun }: Question) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [running, setRunning] = useState<AbortController>();
   const [progress, setProgress] = useState<{ fraction: number; text: string }>();
   const [error, setError] = useState("");
   const [forecast, setForecast] = useState("");
+  const [unfinished, setUnfinished] = useState<Unfinished>();
   useEffect(() => dialog.current?.showModal(), []);
+
+  // A question is about the page behind it, and about the permissions with which that was read.
+  const hasBegun = !!running || !!unfinished;
+  useEffect(() => {
+    if (hasBegun) return undefined;
+    const close = () => dialog.current?.close();
+    const asked = permissionChanges.peek();
+    addEventListener("hashchange", close);
+    const unsubscribe = permissionChanges.subscribe((n) => n !== asked && close());
+    return () => {
+      removeEventListener("hashchange", close);
+      unsubscribe();
+    };
+  }, [hasBegun]);
+
+  function cancel() {
+    if (running && canContinue) running.abort();
+    else dialog.current?.close();
+  }
 
   async function runAndClose(job: Job) {
     toast("good", await run(job));
@@ -129,7 +158,10 @@ function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question
         progress: (fraction, text) => setProgress({ fraction, text }),
       });
     } catch (cause) {
-      if (cause instanceof PartlyDone) {
+      if (cause instanceof Unfinished) {
+        if (dialog.current?.open) setUnfinished(cause);
+        else toast("warn", cause.message);
+      } else if (cause instanceof PartlyDone) {
         dialog.current?.close();
         partlyDone.value = cause;
       } else if (stop.signal.aborted) {
@@ -137,6 +169,7 @@ function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question
       } else {
         const { message, status } = asApiError(cause);
         setError(sentence(message));
+        setUnfinished(undefined);
         if (status === 403) unfoldLogin(dialog.current);
       }
     }
@@ -149,6 +182,10 @@ function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question
     <dialog
       ref={dialog}
       aria-labelledby="dialog-title"
+      onCancel={(event) => {
+        event.preventDefault();
+        cancel();
+      }}
       onClose={() => {
         running?.abort();
         dismiss();
@@ -157,11 +194,17 @@ function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (!running) void submit(new FormData(event.currentTarget), runAndClose);
+          if (confirm && !running) void submit(new FormData(event.currentTarget), runAndClose);
         }}
       >
         <h2 id="dialog-title">{printable(title)}</h2>
-        {body}
+        <fieldset disabled={!!unfinished}>{body}</fieldset>
+        {unfinished && !running && (
+          <Notice tone="warn">
+            <strong>{printable(unfinished.message)}</strong>
+            <Gaps of={unfinished.gaps} />
+          </Notice>
+        )}
         {error && <Notice tone="bad">{error}</Notice>}
         {forecast && <Notice tone="good">{printable(forecast)}</Notice>}
         {progress && (
@@ -171,11 +214,15 @@ function Dialog({ title, body, confirm, danger, stopped, run, dryRun }: Question
           </label>
         )}
         <footer>
-          <Button onClick={() => dialog.current?.close()}>{running ? "Stop" : "Cancel"}</Button>
-          {dryRun && <Button onClick={tryOut}>Dry run</Button>}
-          <button class={`button primary ${danger ? "danger" : ""}`} aria-disabled={!!running}>
-            {confirm}
-          </button>
+          <Button onClick={cancel}>
+            {running ? "Stop" : unfinished || !confirm ? "Close" : "Cancel"}
+          </Button>
+          {dryRun && !unfinished && <Button onClick={tryOut}>Dry run</Button>}
+          {confirm && (
+            <button class={`button primary ${danger ? "danger" : ""}`} aria-disabled={!!running}>
+              {unfinished ? "Continue" : confirm}
+            </button>
+          )}
         </footer>
       </form>
     </dialog>

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { Disconnect } from "../actions/connections";
 import { ConnectorSwitch } from "../actions/connectors";
 import { setPaused } from "../actions/destinations";
 import { askToApply } from "../actions/messages";
@@ -12,6 +13,7 @@ import { useQuery } from "../api/query";
 import type { Attention, Finding } from "../api/schema";
 import { count, isDeadLetterQueue, plural, sentence, shortName } from "../format";
 import { destinationHref, href } from "../route";
+import { remote } from "../view";
 import { Action, Button, Name, Notice } from "./basics";
 import { toneOf } from "./findings";
 import { ReasonCode } from "./reasons";
@@ -105,6 +107,27 @@ function Fix({ of: finding }: { of: Finding }) {
   return limit && Object.hasOwn(usersOfLimit, limit) ? <>{usersOfLimit[limit]}</> : null;
 }
 
+/** A finding with one of these reasons names the consumer that holds the messages up. */
+const consumerReasons = ["IN_FLIGHT", "WINDOW_FULL"];
+
+/** ConsumerFix has the buttons for the consumer that a finding names, on any broker. */
+function ConsumerFix({ of: finding }: { of: Finding }) {
+  const broker = remote(finding.broker);
+  const params = { destination: destinationOf(finding), limit: 1000 };
+  const words = finding.text.split(/[\s,;()]+/).map((word) => word.replace(/:$/, ""));
+  const holder = useQuery("consumers", params, 5000, broker).data?.items.find(
+    ({ id, address }) => words.includes(id) || words.includes(address),
+  );
+  if (!holder?.clientId) return null;
+  const { clientId } = holder;
+  return (
+    <span class="inline">
+      {linkButton("Connection", href("connection", { clientId, at: broker }))}
+      <Disconnect id={clientId} name={clientId} broker={broker} />
+    </span>
+  );
+}
+
 interface ListProps {
   /** onMap means that the findings are of several brokers, and that their links lead to the map. */
   onMap?: boolean;
@@ -118,7 +141,9 @@ const isOfSeveral = ({ brokers = [] }: Listed) => brokers.length > 1;
 function Place({ of: finding, onMap }: ListProps & { of: Listed }) {
   const { broker, brokers = [], absent, part, subject = "" } = finding;
   const queue = destinationOf(finding);
-  const what = part === "destination" && subject ? shortName(subject) : `${part} ${subject}`.trim();
+  // A broker whose bridge leaves out a destination does not tell its name either.
+  const what =
+    part === "destination" ? shortName(subject) || "a destination" : `${part} ${subject}`.trim();
   if (onMap) {
     const where = isOfSeveral(finding) ? plural(brokers.length, "broker") : broker;
     // A finding about a peer's store is reported by the other brokers.
@@ -150,8 +175,11 @@ function Line({ of: finding, onMap }: ListProps & { of: Listed }) {
   const { broker, severity, limit, reason, abridged } = finding;
   const fullText = useFullText(finding);
   const text = fullText ?? finding.text;
-  const summary = finding.summary || text;
-  const details = finding.details || (summary === text ? "" : text);
+  const isNameless = finding.part === "destination" && !finding.subject && finding.count > 0;
+  const gist = finding.summary || text;
+  const summary =
+    isNameless && !/\d/.test(gist) ? `${plural(finding.count, "message")}: ${gist}` : gist;
+  const details = finding.details || (gist === text ? "" : text);
   // A button would change only this broker.
   const isOwn = broker === brokerName.value && !isOfSeveral(finding);
   const isDead = isOwn && !limit && isDeadLetterQueue(destinationOf(finding));
@@ -171,6 +199,9 @@ function Line({ of: finding, onMap }: ListProps & { of: Listed }) {
         )}
       </p>
       {isOwn && <Fix of={finding} />}
+      {consumerReasons.includes(reason ?? "") &&
+        destinationOf(finding) &&
+        !isOfSeveral(finding) && <ConsumerFix of={finding} />}
       {(details || reason) && (
         <button
           type="button"

@@ -77,7 +77,8 @@ function layoutOf({ destination, bridge }: History): Layout {
       ["Oldest message", units.seconds, lines.oldest],
     ];
   }
-  const backlog = destination && isTopic(destination) ? "Durable backlog" : "Backlog";
+  let backlog = "Backlog of queues and subscriptions";
+  if (destination) backlog = isTopic(destination) ? "Durable backlog" : "Backlog";
   const common: Layout = [
     [backlog, units.number, lines.messages, lines.inFlight],
     ["Rates", units.rate, lines.in, lines.out, lines.forwarded],

@@ -1,5 +1,6 @@
 // The incidents of the history, in words and as a table.
 
+import { useAskedBroker } from "../api/query";
 import type { Incident } from "../api/schema";
 import { clock, count, dateTime, printable, sentence, shortName, words } from "../format";
 import { href } from "../route";
@@ -25,15 +26,17 @@ export function summaryOf({ kind, destination = "", bridge = "" }: Incident): st
   return printable(`${words(kind)} ${shortName(destination) || bridge}`.trim());
 }
 
-export function BridgeLink({ peer }: { peer: string }) {
+/** BridgeLink leads to the history that a broker has of its bridge. That is the asked one by default. */
+export function BridgeLink({ peer, broker }: { peer: string; broker?: string }) {
+  const asked = useAskedBroker();
   return (
-    <a href={href("bridge", { name: peer })}>
+    <a href={href("bridge", { name: peer, at: broker ?? asked })}>
       <Name text={peer} />
     </a>
   );
 }
 
-export function Description({ of: x }: { of: Incident }) {
+export function Description({ of: x }: { of: Incident & { broker?: string } }) {
   const notes = [
     x.text && sentence(x.by ? `${x.text}, by ${x.by}` : x.text),
     x.count > 1 && `${count(x.count)} times until ${clock(x.lastMs)}.`,
@@ -43,7 +46,7 @@ export function Description({ of: x }: { of: Incident }) {
       <span class="inline">
         <Badge tone={toneOf(x)}>{words(x.kind)}</Badge>
         {x.destination && <DestinationLink name={x.destination} />}
-        {x.bridge && <BridgeLink peer={x.bridge} />}
+        {x.bridge && <BridgeLink peer={x.bridge} broker={x.broker} />}
         {x.reason && <ReasonCode code={x.reason} />}
       </span>
       {notes.length > 0 && (
