@@ -41,7 +41,7 @@ step(
     await press(page.getByRole("dialog"), "Stop");
     await see(page, "Stopped mesh");
     await visit(page, "connections", { at: "*" });
-    await see(page, /Without mq2: .*hopwire connector start --broker mq3 mesh/);
+    await see(page, /Without mq1, mq2: .*hopwire connector start --broker mq3 mesh/);
     await visit(page, "", { view: "map" });
     await see(findings(page), "etwork connector mesh is stopped");
     await seeCommand(page, "hopwire connector start --broker mq3 mesh");

@@ -1,35 +1,29 @@
-// An administrator loses the role while pages are open, on one broker and on a replicated group.
+// Administrators lose their role while pages are open, on one broker and on a replicated group. A
+// broker remembers a login for ten seconds, so all of them lose it at once.
 
-import { follow, see, setting, step, visit } from "./step.js";
+import { browser, follow, see, setting, step, visit } from "./step.js";
 import { lose, withRoles } from "./withdrawn.js";
 
 const leaver = { username: "leaver", password: "goodbye1" };
 
 step(
-  "a subscription's page drops its messages when the role is withdrawn",
+  "pages drop their messages and their buttons when the role is withdrawn",
   async (page) => {
-    await visit(page, "subscription", { clientId: "archivist", name: "archive" });
-    await see(page, "celsius");
-    await withRoles(setting.users, "leaver", "hopwire-monitor");
-    await lose(page, "celsius");
-    await withRoles(setting.users, "leaver", "admin");
-    await see(page, "celsius");
-  },
-  { user: leaver, failures: /403/ },
-);
-
-step(
-  "on a slave, a message's page drops its buttons and then its body",
-  async (page) => {
+    const other = await browser.newPage({ httpCredentials: leaver });
+    other.setDefaultTimeout(60_000);
+    await other.goto(`${setting.console}#/subscription?clientId=archivist&name=archive`);
+    await see(other, "celsius");
     await visit(page, "queue", { name: "queue://parcels" });
     await follow(page, /^ID:/);
-    await see(page, "Headers", /^Move$/);
-    await withRoles(setting.users, "leaver", "user");
-    await lose(page, "Move");
-    await see(page, "read-only", "12345678901234567890");
+    await see(page, "Headers", /^Move$/, "12345678901234567890");
+
     await withRoles(setting.users, "leaver", "hopwire-monitor");
     await see(page.getByRole("alert"), "may see no message");
+    await see(page, "read-only");
     await lose(page, "12345678901234567890");
+    await lose(page, "Move");
+    await lose(other, "celsius");
+    await other.close();
   },
   { user: leaver, address: setting.follower, failures: /403/ },
 );

@@ -7,7 +7,7 @@ import { desktop, launch } from "./browser.js";
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {import("playwright-core").Locator} Locator */
 
-/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "follower" | "edge" | "absent" | "markup" | "view" | "lastPid" | "stopped" | "reloading" | "file" | "password" | "appPassword" | "first" | "other" | "restart" | "users" | "otherUsers", string>} */
+/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "follower" | "edge" | "absent" | "markup" | "view" | "lastPid" | "stopped" | "reloading" | "file" | "password" | "appPassword" | "first" | "other" | "restart" | "lose" | "users" | "otherUsers", string>} */
 export const setting = JSON.parse(process.env.CONSOLE_SETTING ?? "{}");
 export const browser = await launch();
 

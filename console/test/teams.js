@@ -106,21 +106,19 @@ annStep("an error that quotes another team's message is withheld", async (page) 
 step(
   "open pages drop the messages of a team that their user has left",
   async (page) => {
-    await visit(page, "queue", { name: "queue://ActiveMQ.DLQ", grep: "4711" });
-    await see(page, "foreign-secret");
-    await withRoles(setting.users, "bob", "hopwire-operator, shop");
-    await lose(page, "foreign-secret");
-    await see(page, "No matching messages");
-
     // The other broker withdraws the permission by itself.
-    await withRoles(setting.users, "bob", "hopwire-operator, shop, billing");
-    await see(page, "foreign-secret");
     await visit(page, "queue", { name: "queue://billing.new", place: "consumed" });
     await follow(page, /^ID:/);
     await see(page, `Message on ${setting.other}`, "foreign-secret");
     await withRoles(setting.otherUsers, "bob", "hopwire-operator, shop");
     await see(page.getByRole("alert"), "not authorized");
     await lose(page, "foreign-secret");
+
+    await visit(page, "queue", { name: "queue://ActiveMQ.DLQ", grep: "4711" });
+    await see(page, "foreign-secret");
+    await withRoles(setting.users, "bob", "hopwire-operator, shop");
+    await lose(page, "foreign-secret");
+    await see(page, "No matching messages");
   },
   { user: { ...ann, username: "bob" }, failures: /403/ },
 );

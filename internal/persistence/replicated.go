@@ -13,6 +13,9 @@ import (
 	"hopwire/internal/store/replicated/peer"
 )
 
+// MemberLogKey names the field with a member's own address, which each line of its store has.
+const MemberLogKey = "self"
+
 // Replicated runs a member of a replicatedStore, and returns its *replicated.Store when the group
 // has made it the master. Every member begins as a slave.
 func Replicated(ctx context.Context, p Params) (store.Store, error) {
@@ -59,7 +62,7 @@ func Recover(ctx context.Context, p Params, dryRun bool) (replicated.Recovery, e
 
 func memberOptions(ctx context.Context, p Params) replicated.Options {
 	r := p.Config.Replication
-	log := p.Log.With("self", r.Address) // the store logs the others as member
+	log := p.Log.With(MemberLogKey, r.Address) // the store logs the others as member
 	return replicated.Options{
 		Member: member.Options{Address: r.Address, Voters: r.Voters, Learners: r.Learners,
 			Weight: r.Weight, Version: p.Version, TakesRelayed: p.OnClient != nil,

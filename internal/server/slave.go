@@ -6,12 +6,14 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/eventlog"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/persistence"
 	"hopwire/internal/server/deployed"
@@ -231,6 +233,14 @@ func (x *slave) Presence() *manage.Presence {
 	defer x.mu.Unlock()
 	return &manage.Presence{Broker: x.setup.Name(), PID: pid, Waits: x.line, Group: groupOf(x.view),
 		Relays: masterOf(x.view) != ""}
+}
+
+// MemberEvents implements operate.MemberLog.
+func (x *slave) MemberEvents() manage.List[operate.Event] {
+	isOfMember := func(f operate.Field) bool { return f.Name == persistence.MemberLogKey }
+	return slices.DeleteFunc(x.setup.recent.After(0), func(e operate.Event) bool {
+		return !slices.ContainsFunc(e.Fields, isOfMember) || eventlog.MayQuoteMessage(&e)
+	})
 }
 
 // Status implements operate.Subject.

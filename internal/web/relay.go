@@ -60,7 +60,8 @@ func isForMaster(r *http.Request) bool {
 	switch path := r.URL.Path; path {
 	case overviewPath, streamPath: // programs tell a slave by its own overview
 		return r.URL.Query().Get("master") == "true"
-	case api.Prefix + "/session", api.Prefix + "/reasons", api.Prefix + "/openapi.json":
+	case api.Prefix + "/session", api.Prefix + "/reasons", api.Prefix + "/openapi.json",
+		api.Prefix + "/events/slave":
 		return false
 	default:
 		// The master never gets the operator's login, so the slave asks the other brokers itself.

@@ -39,6 +39,7 @@ type network struct {
 	master                    string // URL of the master of a group without bridges
 	follower                  string // URL of a slave of that master
 	restart                   string // URL that kills and restarts that master
+	lose                      string // URL that kills it for good, which ends the majority
 	users                     string // the file of all consoles' users
 }
 
@@ -110,6 +111,7 @@ func (n *network) startGroup(t *testing.T, serve func() (address string, flags [
 		members[master].Kill9()
 		members[master].Launch()
 	})
+	n.lose = onRequest(t, members[master].Kill9)
 }
 
 // onRequest returns a URL with which a step in the browser calls f.
@@ -136,7 +138,7 @@ func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
 	runSteps(t, "all.js", map[string]string{"console": n.console, "slave": n.slave, "view": "hub",
 		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
 		"member": n.member, "edge": n.edgeConsole, "master": n.master, "follower": n.follower,
-		"restart": n.restart, "users": n.users})
+		"restart": n.restart, "lose": n.lose, "users": n.users})
 }
 
 // runSteps runs a file of console/test, which finds the setting in step.js.

@@ -11,6 +11,7 @@ var routes = []row{
 	{growth: flat, text: "/overview"},
 	{growth: flat, text: "/session"},
 	{growth: flat, text: "/reasons"},
+	{growth: flat, text: "/events/slave"},
 	{growth: flat, text: "/users"},
 	{growth: linear, text: "/events"},
 	{growth: flat, text: "/peers"},

@@ -89,6 +89,10 @@ export interface Queries {
     request: { after?: number; };
     response: Event[];
   };
+  "events/slave": {
+    request: {  };
+    response: Event[];
+  };
   "explain": {
     request: { destination: string; message?: string; };
     response: Explanation;

@@ -1,14 +1,14 @@
 // The latest lines of the broker's log, and the incidents of its history.
 
-import { showsMaster } from "../api/live";
+import { overview, showsMaster } from "../api/live";
 import { useQuery } from "../api/query";
 import type { Event } from "../api/schema";
 import { dateTime } from "../format";
-import { param } from "../route";
+import { href, param } from "../route";
 import { Badge, Card, Empty, Name, PageHeader } from "../ui/basics";
 import { incidentColumns, incidentKey, summaryOf } from "../ui/incidents";
 import { ReasonCode } from "../ui/reasons";
-import { Choice, type Column, noMatch, PagedTable, pageOf, SearchField } from "../ui/table";
+import { Choice, type Column, noMatch, PagedTable, pageOf, SearchField, Table } from "../ui/table";
 
 function Line({ event }: { event: Event }) {
   const { level, text, fields } = event;
@@ -51,15 +51,47 @@ function matches({ level, text, fields }: Event): boolean {
   return all.includes(param("search").toLowerCase()) && (!param("filter") || level !== "INFO");
 }
 
+/** keyOf tells the lines of two members apart. */
+const keyOf = ({ sequence, timeMs }: Event) => `${sequence} ${timeMs}`;
+
 function Log() {
   const { data, error } = useQuery("events", {}, 3000);
+  // The master may have been restarted since an outage that this slave has seen.
+  const own = useQuery("events/slave", showsMaster.value ? {} : null, 3000).data ?? [];
+  const all = data && [...data, ...(showsMaster.value ? own : [])];
+  const rows = all?.filter(matches).toSorted((x, y) => x.timeMs - y.timeMs);
+  const isMember = !!overview.value?.status.group;
   return (
-    <PagedTable
-      result={{ data: data && pageOf(data.filter(matches).toReversed()), error }}
-      rowKey={(row) => String(row.sequence)}
-      columns={columns}
-      empty={<Empty icon="pulse" title="Nothing has been logged yet" />}
-    />
+    <>
+      <PagedTable
+        result={{ data: rows && pageOf(rows.toReversed()), error }}
+        rowKey={keyOf}
+        columns={columns}
+        empty={<Empty icon="pulse" title="Nothing has been logged yet" />}
+      />
+      {isMember && data?.[0] && (
+        <p class="footnote">
+          The master's lines begin at {dateTime(data[0].timeMs)}. For an earlier outage, see the{" "}
+          <a href={href("events", { filter: "incidents" })}>incidents</a>, or the console of a
+          member that has kept running.
+        </p>
+      )}
+    </>
+  );
+}
+
+/** A slave's page has this many warnings. */
+const latestWarnings = 10;
+
+/** SlaveWarnings has what a slave has logged about its group. It needs no master. */
+export function SlaveWarnings() {
+  const { data = [] } = useQuery("events/slave", {}, 3000);
+  const rows = data.filter(({ level }) => level !== "INFO").slice(-latestWarnings);
+  if (rows.length === 0) return null;
+  return (
+    <Card title="Latest warnings">
+      <Table rows={rows.toReversed()} rowKey={keyOf} columns={columns} />
+    </Card>
   );
 }
 
@@ -97,7 +129,7 @@ export function EventsPage() {
   );
   const about = incidents
     ? "The incidents of the last 24 hours, also from before a restart, newest first."
-    : `The latest lines of ${showsMaster.value ? "the master" : "this broker"}'s log, newest first.`;
+    : `The latest lines of ${showsMaster.value ? "the master's log, and this member's about its group" : "this broker's log"}, newest first.`;
   return (
     <>
       <PageHeader title="Events" about={about} />

@@ -8,6 +8,7 @@ import type { Group, Member, Overview } from "../api/schema";
 import { count, duration, plural, sentence } from "../format";
 import { Action, Badge, Card, Name, Notice, PageHeader, type Tone } from "../ui/basics";
 import { ask } from "../ui/dialog";
+import { SlaveWarnings } from "./events";
 
 function MakeMaster({ address }: { address: string }) {
   const transfer = () =>
@@ -144,6 +145,7 @@ export function SlavePage({ of: { status, health }, group }: { of: Overview; gro
           <b>To fix:</b> <Name text={sentence(advice.fix)} />
         </p>
       )}
+      <SlaveWarnings />
     </>
   );
 }

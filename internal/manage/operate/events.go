@@ -19,3 +19,10 @@ type Field struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
 }
+
+// MemberLog is a Subject that may be a slave of a replicated group. Its master may have been
+// restarted since an outage, and then has no line about that outage.
+type MemberLog interface {
+	// MemberEvents returns the slave's own lines about its group, none of which quotes a message.
+	MemberEvents() manage.List[Event]
+}

@@ -76,6 +76,14 @@ func (s *service) addStatus() {
 		func(ctx context.Context, ops operations, q *eventsQuery) (manage.List[operate.Event], error) {
 			return ops.Events(ctx, q.After)
 		})
+	register(s, http.MethodGet,
+		route{"/events/slave", "listSlaveEvents", "On a slave: its own events about its group"},
+		func(context.Context, *struct{}) (manage.List[operate.Event], error) {
+			if slave, isSlave := s.subject.(operate.MemberLog); isSlave {
+				return slave.MemberEvents(), nil
+			}
+			return manage.List[operate.Event]{}, nil
+		})
 }
 
 // overview also answers for a broker that has not started: its status says what it waits for.
