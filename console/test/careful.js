@@ -117,6 +117,25 @@ export function carefulSteps(where, address) {
     /ERR_FAILED/,
   );
 
+  ownStep(
+    "a broker that has no steps is asked for the whole copy, and only once",
+    async (page) => {
+      const json = { status: 422, detail: "body.begin: unexpected property" }; // as of 0.10.0
+      await send(page, 1, 2, { destination: queue });
+      await visit(page, "queue", { name });
+      await page.route("**/messages/apply", async (route) => {
+        if (route.request().postDataJSON().begin) return route.fulfill({ status: 422, json });
+        await route.fetch();
+        return route.abort();
+      });
+      await start(page, "Copy", "careful.copies", "");
+      await see(page.getByRole("dialog"), "Some messages may have been copied", "earlier release");
+      await press(page.getByRole("dialog"), "Close");
+      assert.equal(await wantCopies(page, "careful.copies", 2), 0);
+    },
+    /ERR_FAILED|422/,
+  );
+
   ownStep("a time is applied as it is shown, or else no action is offered", async (page) => {
     await send(page, 1, 3, { destination: queue });
     await visit(page, "queue", { name });

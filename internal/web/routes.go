@@ -239,6 +239,14 @@ func (p *sendSlots) leave(destination string, own *ownSlot) {
 // withoutNewConnectors keeps a request from making the broker connect to an address of its choice.
 type withoutNewConnectors struct{ operate.Subject }
 
+// MemberEvents implements operate.MemberLog. Only a slave has any.
+func (s withoutNewConnectors) MemberEvents() manage.List[operate.Event] {
+	if slave, isSlave := s.Subject.(operate.MemberLog); isSlave {
+		return slave.MemberEvents()
+	}
+	return manage.List[operate.Event]{}
+}
+
 // Operations implements operate.Subject.
 func (s withoutNewConnectors) Operations() (operate.Operations, error) {
 	ops, err := s.Subject.Operations()

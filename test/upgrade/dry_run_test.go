@@ -45,4 +45,12 @@ func TestADryRunChangesNothingOnTheRelease(t *testing.T) {
 	if !strings.Contains(out, "queue://orders: 1 message") {
 		t.Errorf("the queue has changed: %s", out)
 	}
+
+	// The release has no steps, so the commands ask it for the whole action.
+	for _, where := range []string{byName, byURL, byURL + " --all-brokers"} {
+		out, err := hopwire(t, b, strings.Fields("copy orders other "+where)...)
+		if err != nil || !strings.Contains(out, "1 message copied") {
+			t.Errorf("copy %s: %v\n%s", where, err, out)
+		}
+	}
 }

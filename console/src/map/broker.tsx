@@ -63,14 +63,36 @@ export function faceOfCard(shown: Shown, faceOfBroker: (broker: MapBroker) => Fa
 
 const noun = (n: number | undefined, word: string) => (n === 1 ? word : word + "s");
 
-function Figure(props: { x: number; n?: number; word: string; tone?: string }) {
+const abbreviations: Record<string, string> = { message: "msgs", consumer: "cons." };
+
+interface FigureProps {
+  /** place is 0 for the first figure, and 1 for the second. */
+  place: 0 | 1;
+  /** small puts the figures below each other, so that their words can be larger. */
+  small: boolean;
+  n?: number;
+  word: string;
+  tone?: string;
+}
+
+function Figure({ place, small, n, word, tone = "" }: FigureProps) {
+  const left = -card.width / 2 + 14;
+  const [x, y] = small ? [left, 10 + 27 * place] : [place === 0 ? left : 6, 22];
+  const value = n === undefined ? "?" : compact(n);
+  // A long number leaves room only for the start of its word.
+  const label = small && value.length > 2 ? abbreviations[word] : noun(n, word);
   return (
-    <g class={`figure ${props.tone ?? ""}`}>
-      <text x={props.x} y={22} class="figure-value">
-        {props.n === undefined ? "?" : compact(props.n)}
+    <g class={`figure ${tone}`}>
+      <text x={x} y={y} class="figure-value">
+        {value}
       </text>
-      <text x={props.x} y={37} class="figure-label">
-        {noun(props.n, props.word)}
+      <text
+        x={small ? -left : x}
+        y={small ? y : 37}
+        class="figure-label"
+        text-anchor={small ? "end" : undefined}
+      >
+        {label}
       </text>
     </g>
   );
@@ -102,14 +124,21 @@ function CardFace(props: { broker: Shown; face: Face; located: boolean; small: b
         {broker.local ? "This broker" : (broker.condition?.text ?? kindText(broker))}
       </text>
       {silent ? (
-        <text class="figure-label" x={left + 14} y={30}>
+        <text class="figure-label silent" x={left + 14} y={30}>
           {broker.kind === "unknown" || broker.absent ? "No answer" : "Reports no figures"}
         </text>
       ) : (
         <>
-          <Figure x={left + 14} n={face.messages} word="message" tone={face.stuck ? "warn" : ""} />
           <Figure
-            x={6}
+            place={0}
+            small={small}
+            n={face.messages}
+            word="message"
+            tone={face.stuck ? "warn" : ""}
+          />
+          <Figure
+            place={1}
+            small={small}
             n={face.consumers}
             word="consumer"
             tone={located && face.consumers ? "good" : ""}

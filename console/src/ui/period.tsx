@@ -113,7 +113,7 @@ export function PeriodFields({ onType }: { onType: OnType }) {
     setParams({ since: settled(since), until: settled(until), offset: 0 });
   }
   return (
-    <>
+    <div class="period">
       <select class="brokers" aria-label="Period" onChange={(event) => choose(event.currentTarget)}>
         <option value="" hidden>
           Period
@@ -125,6 +125,6 @@ export function PeriodFields({ onType }: { onType: OnType }) {
       <TimeField label="Since" name="since" onType={onType} />
       <TimeField label="Until" name="until" onType={onType} />
       <Button icon="close" label="Any time" onClick={clear} />
-    </>
+    </div>
   );
 }

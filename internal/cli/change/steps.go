@@ -60,7 +60,7 @@ func applyInSteps(ctx context.Context, s *command.Streams, which target.NetworkF
 	if !x.isContinued {
 		err = x.begin(ctx)
 	}
-	if allbrokers.LacksOption(err) { // during an upgrade
+	if errors.Is(err, operate.ErrUnknownOption) { // during an upgrade
 		return applyToMessages(ctx, s, which, unasked.ForceFlag, r)
 	}
 	if err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -298,7 +299,8 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 		}
 	}
 	// Begin has changed nothing, so the caller can still ask all brokers to act without steps.
-	if q.refusal != nil && (len(result.Brokers) == 0 || (request.Begin && LacksOption(q.refusal))) {
+	lacksSteps := request.Begin && errors.Is(q.refusal, operate.ErrUnknownOption)
+	if lacksSteps || (len(result.Brokers) == 0 && q.refusal != nil) {
 		return nil, q.refusal
 	}
 	result.Coverage = q.coverage()

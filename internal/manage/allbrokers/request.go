@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage/operate"
 )
 
 // Prefix is the path below which a broker serves its JSON API.
@@ -115,18 +116,9 @@ func ProblemError(status int, document []byte) error {
 		kind = message.Unavailable
 	}
 	if strings.Contains(problem.Detail, ": unexpected property") {
-		return message.Errorf(kind, lacksOption+"; upgrade it (%.2000s)", problem.Detail)
+		return message.Errorf(kind, "%w; upgrade it (%.2000s)", operate.ErrUnknownOption, problem.Detail)
 	}
 	return message.Errorf(kind, "%.2000s", problem.Detail)
-}
-
-const lacksOption = "the broker's version of Hopwire lacks an option of this request"
-
-// LacksOption reports whether a broker of an earlier release has refused a request, through the
-// JSON API or through the control protocol, because it does not know one of the fields.
-func LacksOption(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), lacksOption) ||
-		strings.Contains(err.Error(), "invalid request: json: unknown field"))
 }
 
 // getPage asks for a list of at most limit items, or with 0 for all. It refuses a longer answer

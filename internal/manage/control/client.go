@@ -262,10 +262,17 @@ func (c *Client) errorOfResponse(resp *http.Response) error {
 	return c.errorOf(f)
 }
 
+// unknownField begins the answer of serveApply to an option that it does not know.
+const unknownField = "invalid request: json: unknown field "
+
 // maxFailureBytes limits what is read of an error response.
 const maxFailureBytes = 1 << 20
 
 func (c *Client) errorOf(f failure) error {
+	if field, isUnknown := strings.CutPrefix(f.Error, unknownField); isUnknown {
+		return message.Errorf(kinds[f.Kind], "broker %s: %w; upgrade it (%s)", c.Name,
+			operate.ErrUnknownOption, field)
+	}
 	if strings.HasPrefix(f.Error, "broker "+c.Name+" ") { // the text already names the broker
 		return message.Errorf(kinds[f.Kind], "%s", f.Error)
 	}

@@ -4,6 +4,7 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"hopwire/internal/broker/admin"
@@ -172,6 +173,10 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 	}
 	return out
 }
+
+// ErrUnknownOption means that a broker of an earlier release has refused a request, because it does
+// not know one of the fields.
+var ErrUnknownOption = errors.New("the broker's version of Hopwire lacks an option of this request")
 
 // Action is the operation of a MessageRequest.
 type Action string
