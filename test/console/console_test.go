@@ -82,8 +82,8 @@ func startNetwork(t *testing.T) *network {
 	return n
 }
 
-// startGroup starts three members, and kills a slave. The master has a queue without a consumer, six
-// consumed messages, and half as many connections as it admits.
+// startGroup starts three members, and kills a slave. The master has a queue without a consumer,
+// six consumed messages, and half as many connections as it admits.
 func (n *network) startGroup(t *testing.T, serve func() (address string, flags []string)) {
 	var consoles []string
 	g := membership.Start(t, membership.Options{

@@ -105,8 +105,7 @@ func (x *series) logSilence() {
 func (x *series) rest() {
 	s := x.scan
 	// The scan's selection and its last message must not stay in memory for a day.
-	x.scan = &Scan{d: s.d, ended: true,
-		Request: Request{Action: s.Action, To: s.To, By: s.By}}
+	x.scan = &Scan{d: s.d, ended: true, Action: s.Action, To: s.To, By: s.By}
 	rt, turn := x.a.rt, intervalsPerTurn*s.Interval
 	x.timers = [...]loop.Timer{rt.After(silentAfter+turn, x.logSilence),
 		rt.After(holdFor+turn, x.release), rt.After(forgetAfter+turn, x.forget)}
