@@ -89,6 +89,10 @@ export interface Queries {
     request: { after?: number; };
     response: Event[];
   };
+  "events/slave": {
+    request: {  };
+    response: Event[];
+  };
   "explain": {
     request: { destination: string; message?: string; };
     response: Explanation;
@@ -136,6 +140,10 @@ export interface Queries {
   "peers": {
     request: {  };
     response: Peers;
+  };
+  "permissions": {
+    request: {  };
+    response: PermissionStamp;
   };
   "producers": {
     request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
@@ -289,11 +297,17 @@ export interface AllApplied {
   crossed?: number;
   done: number;
   examined: number;
+  gone?: number;
   inDoubt: number;
   inFlight: number;
+  interrupted?: string[];
   linked?: string[];
   notRetried: number;
+  position?: string;
+  positions?: string[];
   rejected?: number;
+  remaining?: number;
+  repeated?: number;
   total: number;
   transacted: number;
   unanswered: Unanswered[];
@@ -304,10 +318,14 @@ export interface AllAppliedPart {
   broker: string;
   done: number;
   examined: number;
+  gone?: number;
   inDoubt: number;
   inFlight: number;
   notRetried: number;
+  position?: string;
   rejected?: number;
+  remaining?: number;
+  repeated?: number;
   total: number;
   transacted: number;
   unreadable?: number;
@@ -497,6 +515,7 @@ export interface AllJob {
   destination: string;
   dueMs: number;
   fired: number;
+  foreign?: boolean;
   id: string;
   messageId: string;
   period?: string;
@@ -515,6 +534,7 @@ export interface AllMatch {
   entry?: string;
   id: string;
   length: number;
+  origin?: Origin;
   priority: number;
   state: string;
   text: string;
@@ -532,6 +552,7 @@ export interface AllMessage {
   groupId?: string;
   groupSequence?: number;
   id: string;
+  origin?: Origin;
   originalDestination?: string;
   persistent: boolean;
   priority: number;
@@ -560,6 +581,7 @@ export interface AllMessagePage {
 
 export interface AllMessageRequest {
   action: string;
+  begin?: boolean;
   consumed?: boolean;
   cutoff?: string;
   cutoffs?: string[];
@@ -574,6 +596,8 @@ export interface AllMessageRequest {
   maxSequence?: number;
   maxSequences?: string[];
   origin?: string;
+  position?: string;
+  positions?: string[];
   queue: string;
   rate?: number;
   selector?: string;
@@ -775,10 +799,14 @@ export interface AllShare {
 export interface Applied {
   done: number;
   examined: number;
+  gone?: number;
   inDoubt: number;
   inFlight: number;
   notRetried: number;
+  position?: string;
   rejected?: number;
+  remaining?: number;
+  repeated?: number;
   total: number;
   transacted: number;
   unreadable?: number;
@@ -1337,6 +1365,7 @@ export interface Job {
   destination: string;
   dueMs: number;
   fired: number;
+  foreign?: boolean;
   id: string;
   messageId: string;
   period?: string;
@@ -1480,6 +1509,7 @@ export interface Match {
   entry?: string;
   id: string;
   length: number;
+  origin?: Origin;
   priority: number;
   state: string;
   text: string;
@@ -1563,6 +1593,7 @@ export interface Message {
   groupId?: string;
   groupSequence?: number;
   id: string;
+  origin?: Origin;
   originalDestination?: string;
   persistent: boolean;
   priority: number;
@@ -1586,6 +1617,7 @@ export interface MessagePage {
 
 export interface MessageRequest {
   action: string;
+  begin?: boolean;
   consumed?: boolean;
   cutoff?: string;
   dryRun?: boolean;
@@ -1598,6 +1630,7 @@ export interface MessageRequest {
   limit?: number;
   maxSequence?: number;
   origin?: string;
+  position?: string;
   queue: string;
   rate?: number;
   selector?: string;
@@ -1627,6 +1660,12 @@ export interface Oldest {
   example: string;
   sinceMs: number;
   unknown?: boolean;
+}
+
+export interface Origin {
+  clientId?: string;
+  destination: string;
+  subscription?: string;
 }
 
 export interface Overview {
@@ -1682,6 +1721,10 @@ export interface Peak {
 
 export interface Peers {
   items: KnownPeer[];
+}
+
+export interface PermissionStamp {
+  stamp: string;
 }
 
 export interface Permissions {

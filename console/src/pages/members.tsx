@@ -8,6 +8,7 @@ import type { Group, Member, Overview } from "../api/schema";
 import { count, duration, plural, sentence } from "../format";
 import { Action, Badge, Card, Name, Notice, PageHeader, type Tone } from "../ui/basics";
 import { ask } from "../ui/dialog";
+import { SlaveWarnings } from "./events";
 
 function MakeMaster({ address }: { address: string }) {
   const transfer = () =>
@@ -126,6 +127,7 @@ export function SlavePage({ of: { status, health }, group }: { of: Overview; gro
   const hasMaster = !!group.master && group.master !== group.address;
   const { error } = useQuery("attention", hasMaster ? { local: true, onlyCounts: true } : null);
   const isOutage = group.problem === "no-majority";
+  const { advice } = group;
   const about = isOutage
     ? "The group has no majority, so no member serves clients."
     : "Only the master shows queues and clients.";
@@ -133,9 +135,17 @@ export function SlavePage({ of: { status, health }, group }: { of: Overview; gro
     <>
       <PageHeader title={status.broker} about={about} />
       <Notice tone={isOutage ? "bad" : health.healthy && !error ? "plain" : "warn"}>
-        <Name text={sentence((hasMaster && error?.message) || status.waits || "")} />
+        <Name
+          text={sentence((hasMaster && error?.message) || advice?.text || status.waits || "")}
+        />
       </Notice>
       <Members group={group} />
+      {advice?.fix && (
+        <p class="fix">
+          <b>To fix:</b> <Name text={sentence(advice.fix)} />
+        </p>
+      )}
+      <SlaveWarnings />
     </>
   );
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage/operate"
 )
 
 // Prefix is the path below which a broker serves its JSON API.
@@ -115,8 +116,7 @@ func ProblemError(status int, document []byte) error {
 		kind = message.Unavailable
 	}
 	if strings.Contains(problem.Detail, ": unexpected property") {
-		return message.Errorf(kind, "the broker's version of Hopwire lacks an option of this request;"+
-			" upgrade it (%.2000s)", problem.Detail)
+		return message.Errorf(kind, "%w; upgrade it (%.2000s)", operate.ErrUnknownOption, problem.Detail)
 	}
 	return message.Errorf(kind, "%.2000s", problem.Detail)
 }
