@@ -1186,6 +1186,11 @@ export interface Event {
   timeMs: number;
 }
 
+export interface ExpiredCertificate {
+  date: string;
+  own?: boolean;
+}
+
 export interface Explanation {
   advice: Advice[];
   broker: string;
@@ -1263,6 +1268,7 @@ export interface Finding {
   count: number;
   covers?: number;
   deniesConsumer?: boolean;
+  expiredCertificate?: ExpiredCertificate;
   farewell?: Farewell;
   fix: string;
   limit?: string;
@@ -1497,6 +1503,7 @@ export interface MapReport {
   topics?: TopicUse[];
   totals: Totals;
   version: string;
+  virtualTopics?: string[];
   volatile?: boolean;
 }
 
@@ -1561,6 +1568,7 @@ export interface MergedFinding {
   covers?: number;
   deniesConsumer?: boolean;
   details?: string;
+  expiredCertificate?: ExpiredCertificate;
   farewell?: Farewell;
   fix: string;
   limit?: string;
@@ -2019,6 +2027,7 @@ export interface TopicUse {
   perSecond?: number;
   published?: number;
   received?: number;
+  unheard?: boolean;
 }
 
 export interface Totals {

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/manage"
 )
 
-// In a mesh of three, mq2 has restarted with an expired certificate. It dials mq1, and mq3 dials it.
+// In this mesh, mq2 has restarted with an expired certificate. It dials mq1, and mq3 dials it.
 func TestAnExpiredCertificateIsOneFindingThatNamesIt(t *testing.T) {
 	const (
 		expired = `certificate "CN=mq2" expired on 2027-01-05 00:00 UTC; renew it`

@@ -164,8 +164,8 @@ type pull struct {
 	Only   *source `json:"only,omitempty"`
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
-	// IsForKept means that the successor has merged no session state of the receiver, but only its kept
-	// messages. The client has therefore not unsubscribed the filters that To lacks.
+	// IsForKept means that the successor has merged no session state of the receiver, but only its
+	// kept messages. The client has therefore not unsubscribed the filters that To lacks.
 	IsForKept bool `json:"forKept,omitempty"`
 	// Ended says when the client last unsubscribed the filters in To that it has subscribed again,
 	// and those of the receiver's preview.
