@@ -347,9 +347,10 @@ func (c *Connection) answerDestinationInfo(info *message.DestinationInfo, err er
 	if isNewTemp && c.b.rt.Roaming && info.ResponseRequired && !c.conn.IsBridge {
 		d := c.b.dests.Find(info.Destination)
 		isOnlyHere := d != nil && d.Temp.Peer == ""
+		links := c.b.advisories.LinksOpened()
 		c.b.network.WhenKnown(func(incomplete bool) {
 			if isOnlyHere {
-				d.IsKnown = !incomplete
+				d.IsKnown = !incomplete && c.b.advisories.LinksOpened() == links
 			}
 			c.conn.Answer(info, nil)
 		})

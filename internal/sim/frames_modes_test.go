@@ -94,8 +94,8 @@ func TestFramesForEachBrokerDoNotGrowWithTheMesh(t *testing.T) {
 	}
 }
 
-// The frames that leave in one iteration of the loop share a write. A request needs one write for
-// its temporary queue and one for its consumer, and its end goes with the next request.
+// The frames that leave in one iteration of the loop share a write. The removal of a request's
+// temporary queue goes with the next request.
 func TestEndOfARequestSharesTheNextWrite(t *testing.T) {
 	const requests = 50
 	for _, mode := range meshModes {

@@ -9,13 +9,12 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// A write to a peer costs both brokers far more than the advisory in it. So the end of a request
-// waits for the next advisory to the same peer, which is often the beginning of the next request.
-// The end consists of the removal of a temporary destination, and of the end of its owner's
-// consumer. Meanwhile a peer at most forwards a reply to the broker on which its requester is.
+// A write to a peer costs both brokers far more than the advisory in it. So the removal of a
+// temporary destination, which ends a request, waits for the next advisory to the same peer. That
+// is often the beginning of the next request.
 //
-// The end of any other consumer leaves at once, because it would draw messages away from the next
-// consumer. Only spared peers (neighbours.go) wait, and no advisory or broadcast passes an end.
+// The end of a consumer leaves at once, because it would draw messages away from the next consumer.
+// Only spared peers (neighbours.go) wait, and no advisory or broadcast passes an end.
 
 // maxEndDelay is how long an end waits for another advisory.
 const maxEndDelay = 5 * time.Millisecond
@@ -32,17 +31,6 @@ type end struct {
 	consumer *consumer.Consumer
 	bridge   Bridge
 	advisory *message.Message
-}
-
-// isEndOfRequest reports whether a consumer that has closed was the only subscriber of a temporary
-// queue, and its connection still owns that queue.
-func (p *Publisher) isEndOfRequest(c *consumer.Consumer) bool {
-	name, owner := c.Info().Destination, c.Conn()
-	if name.Kind != message.TempQueue || owner.Lost { // The client may be on another broker by now.
-		return false
-	}
-	d := p.dests.Find(name)
-	return d != nil && d.Temp.Owner == owner && d.Temp.Peer == "" && len(d.Bridges) == 0
 }
 
 // delay makes an end wait if its peer allows that, and reports whether it has done so.

@@ -54,7 +54,7 @@ func (p *Publisher) listenToLifecycle() {
 		p.subs.remove(c)
 		p.ends.forget(c.Conn().Peer.ID, c, nil)
 		p.demand.removeConsumer(c)
-		p.publishConsumer(audience{mayWait: p.isEndOfRequest(c)}, c.Info(), true,
+		p.publishConsumer(audience{}, c.Info(), true,
 			network.RemoteDemand{Since: c.Demand().Since}.Properties())
 	})
 	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {

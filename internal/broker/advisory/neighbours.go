@@ -30,7 +30,9 @@ const (
 // neighbours has the hearsCommands that this broker has sent and received.
 type neighbours struct {
 	sent, received map[*channels.Link][]message.BrokerID
-	hasSentIDs     bool // some list in sent has an id
+	// hasSentIDs means that some list in sent differs from the one that a hub sends.
+	hasSentIDs bool
+	opened     uint64 // counts the links that have opened
 
 	// spared has the peers that have sent the command on each of their bridges.
 	spared map[message.BrokerID]sparedPeer
@@ -61,6 +63,7 @@ func (n *neighbours) isSpared(peer message.BrokerID) bool {
 func (p *Publisher) listenToNeighbours() {
 	p.channels.Handle(hearsCommand, p.onHears)
 	p.channels.Opened.Add(func(l *channels.Link) {
+		p.neighbours.opened++
 		for _, d := range p.dests.Temps() {
 			d.IsKnown = false // The new link has yet to advertise it.
 		}
@@ -100,7 +103,7 @@ func (p *Publisher) sendHears(l *channels.Link) {
 		return
 	}
 	n, list := &p.neighbours, p.heardBeside(l)
-	n.hasSentIDs = n.hasSentIDs || (len(list) > 0 && list[0] != manyPeers)
+	n.hasSentIDs = n.hasSentIDs || !slices.Equal(list, listOfHub(l))
 	if before, wasSent := n.sent[l]; wasSent && slices.Equal(before, list) {
 		return
 	}
@@ -113,11 +116,7 @@ func (p *Publisher) sendHears(l *channels.Link) {
 // every destination that the link's bridge serves. A hub lists nobody, because each change would
 // cost it the square of its links.
 func (p *Publisher) heardBeside(l *channels.Link) []message.BrokerID {
-	list := []message.BrokerID{}
-	ofHub := list
-	if l.Terms.Routed {
-		ofHub = []message.BrokerID{manyPeers}
-	}
+	list, ofHub := []message.BrokerID{}, listOfHub(l)
 	if p.channels.HasManyLinks() {
 		return ofHub
 	}
@@ -133,6 +132,16 @@ func (p *Publisher) heardBeside(l *channels.Link) []message.BrokerID {
 	slices.Sort(list)
 	return list
 }
+
+func listOfHub(l *channels.Link) []message.BrokerID {
+	if l.Terms.Routed {
+		return []message.BrokerID{manyPeers}
+	}
+	return []message.BrokerID{}
+}
+
+// LinksOpened counts the links that have opened. A broadcast covers none that opens after it.
+func (p *Publisher) LinksOpened() uint64 { return p.neighbours.opened }
 
 // HasOnlyNeighbours implements roaming.Advisories.
 func (p *Publisher) HasOnlyNeighbours() bool {

@@ -38,7 +38,7 @@ type repeats struct {
 	// durables has the peers that have never been told of a network durable.
 	durables map[*dest.Durable][]message.BrokerID
 	// standIns has the stand-ins whose creation was left out, with the peers that have been told of
-	// one of their consumers.
+	// them or of one of their consumers.
 	standIns map[*dest.Destination]map[message.BrokerID]bool
 }
 
@@ -208,15 +208,21 @@ func (p *Publisher) omitsRemoval(d *dest.Destination) omission {
 	return func(peer message.BrokerID) bool { return p.neighbours.isSpared(peer) && !told[peer] }
 }
 
-// noteSent is called for each advisory to a Hopwire peer. A consumer of a temporary destination
+// noteSent is called for each advisory to a Hopwire peer. A temporary destination, or its consumer,
 // makes the peer create a stand-in, which may depend on this broker for its removal.
 func (p *Publisher) noteSent(peer message.BrokerID, m *message.Message) {
 	standIns := p.repeats.standIns
-	info, isConsumer := m.Data.(*message.ConsumerInfo)
-	if !isConsumer || len(standIns) == 0 {
+	if len(standIns) == 0 {
 		return
 	}
-	for _, name := range info.Destination.Split() {
+	var names []message.Destination
+	switch info := m.Data.(type) {
+	case *message.ConsumerInfo:
+		names = info.Destination.Split()
+	case *message.DestinationInfo:
+		names = info.Destination.Split()
+	}
+	for _, name := range names {
 		d := p.dests.Find(name)
 		told, wasOmitted := standIns[d]
 		if !wasOmitted {
