@@ -305,6 +305,7 @@ export interface AllApplied {
   notRetried: number;
   position?: string;
   positions?: string[];
+  received?: number;
   rejected?: number;
   remaining?: number;
   repeated?: number;

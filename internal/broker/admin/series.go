@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -24,8 +25,11 @@ const (
 // logPeriod is the time between two lines about the steps of one action.
 const logPeriod = time.Minute
 
-// series is what a broker remembers between the steps of one action, in memory only. Without it a
-// step is still correct, but sets the redelivered flag of all its copies.
+// maxSeries limits the actions that a broker remembers.
+const maxSeries = 1000
+
+// series is what a broker remembers between the steps of one action, in memory only. Without it the
+// steps are still correct, but set the redelivered flag of all their copies.
 type series struct {
 	a  *Admin
 	id uint64
@@ -46,6 +50,10 @@ func (a *Admin) joinSeries(s *Scan) *series {
 	if x == nil {
 		// Unless the action begins now, an earlier run of the broker may have had this step.
 		x = &series{a: a, id: s.next.series, reached: s.At.to, loggedAt: a.rt.Mono()}
+		if s.Action == Copy { // the caller may have continued from the same position before
+			x.reached = slices.Max(s.At.ends[:])
+		}
+		a.makeRoomForSeries()
 		a.series[x.id] = x
 	} else {
 		// The broker may not have noticed yet that the caller of the last step has gone. That step's
@@ -61,6 +69,24 @@ func (a *Admin) joinSeries(s *Scan) *series {
 		x.endHold = a.dests.Find(s.Queue).Archive().BeginReplay()
 	}
 	return x
+}
+
+// makeRoomForSeries forgets the resting series whose last line in the log is oldest, if there are
+// too many.
+func (a *Admin) makeRoomForSeries() {
+	if len(a.series) < maxSeries {
+		return
+	}
+	isRunning := func(x *series) bool { return !x.scan.ended }
+	resting := slices.DeleteFunc(slices.Collect(maps.Values(a.series)), isRunning)
+	if len(resting) > 0 {
+		oldest := slices.MinFunc(resting, func(x, y *series) int {
+			return cmp.Or(cmp.Compare(x.loggedAt, y.loggedAt), cmp.Compare(x.id, y.id))
+		})
+		oldest.logSilence()
+		oldest.stopTimers()
+		oldest.forget()
+	}
 }
 
 // endStep adds the result of a step. why says why the step has ended early, or is "". The caller

@@ -22,15 +22,22 @@ type continueFlag struct {
 // continuation is what a command needs to continue another. Its text is the token of --continue:
 //
 //	TIME.CHECKSUM,POSITION:BROKER,POSITION:BROKER
+//
+// gapsSuffix follows the checksum if hasGaps is set.
 type continuation struct {
 	// began is the time from which the first command has counted an age, as in --since 2h.
 	began time.Time
 	// checksum is that of the first command's request. The positions are wrong for any other.
 	checksum  uint32
 	positions allbrokers.PerBroker // nil for the first command
+	// hasGaps means that a broker has no position, because it did not answer the first request.
+	hasGaps bool
 }
 
-const tokenBase = 36
+const (
+	tokenBase  = 36
+	gapsSuffix = ".gaps"
+)
 
 // continuation returns the content of the flag, or that of a first command.
 func (f *continueFlag) continuation() (continuation, error) {
@@ -40,13 +47,14 @@ func (f *continueFlag) continuation() (continuation, error) {
 	invalid := command.UsageError(fmt.Sprintf("--continue: %.60q is not a token that an interrupted"+
 		" command has printed", *f.Continue))
 	head, rest, _ := strings.Cut(strings.TrimSpace(*f.Continue), ",")
+	head, hasGaps := strings.CutSuffix(head, gapsSuffix)
 	timeText, checksumText, _ := strings.Cut(head, ".")
 	ms, timeErr := strconv.ParseInt(timeText, tokenBase, 64)
 	checksum, checksumErr := strconv.ParseUint(checksumText, tokenBase, 32)
 	if timeErr != nil || checksumErr != nil {
 		return continuation{}, invalid
 	}
-	c := continuation{began: time.UnixMilli(ms), checksum: uint32(checksum)}
+	c := continuation{began: time.UnixMilli(ms), checksum: uint32(checksum), hasGaps: hasGaps}
 	for text := range strings.SplitSeq(rest, ",") {
 		position, escaped, _ := strings.Cut(text, ":")
 		name, err := url.QueryUnescape(escaped)
@@ -77,7 +85,7 @@ func (c *continuation) bind(r operate.MessageRequest) error {
 // token returns the value of --continue for some positions.
 func (c *continuation) token(positions allbrokers.PerBroker) string {
 	parts := []string{strconv.FormatInt(c.began.UnixMilli(), tokenBase) + "." +
-		strconv.FormatUint(uint64(c.checksum), tokenBase)}
+		strconv.FormatUint(uint64(c.checksum), tokenBase) + command.TextIf(c.hasGaps, gapsSuffix)}
 	for _, text := range positions {
 		position, name, _ := strings.Cut(text, ":")
 		parts = append(parts, position+":"+url.QueryEscape(name))

@@ -35,8 +35,10 @@ type steps struct {
 	isContinued bool
 
 	// sum has the results of all answered requests. Its Positions are those of the next steps.
-	sum   allbrokers.Applied
-	total int64 // the messages that are to be handled, or 0 if that is not known yet
+	sum allbrokers.Applied
+	// received is the latest allbrokers.Applied.Received, or -1 before the first answer.
+	received int64
+	total    int64 // the messages that are to be handled, or 0 if that is not known yet
 }
 
 // applyInSteps runs a move, a copy or a retry so that it can be continued.
@@ -49,9 +51,9 @@ func applyInSteps(ctx context.Context, s *command.Streams, which target.NetworkF
 	if r.DryRun {
 		return applyToMessages(ctx, s, which, unasked.ForceFlag, r)
 	}
-	x := &steps{continuation: from, request: r, isContinued: from.positions != nil,
+	x := &steps{continuation: from, request: r, isContinued: from.positions != nil, received: -1,
 		bar: command.Progress{Out: s.Err, On: command.IsTerminal(s.Err)}}
-	x.sum.Complete = true
+	x.sum.Complete = !from.hasGaps
 	x.sum.Positions = from.positions
 	brokers, err := x.connect(ctx, which)
 	if err != nil {
@@ -102,7 +104,12 @@ func (x *steps) begin(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
+	if len(counted.Positions) > 0 { // the first step counts these again
+		counted.Crossed = 0
+		counted.Complete = len(counted.Unanswered) == 0
+	}
 	x.add(counted)
+	x.hasGaps = len(counted.Unanswered) > 0
 	x.total = counted.Remaining
 	return nil
 }
@@ -146,6 +153,11 @@ func (x *steps) show(doneInStep int64) {
 func (x *steps) add(result *allbrokers.Applied) {
 	sum := &x.sum
 	sum.Join(&result.Coverage)
+	// A broker that has failed changes the total too, but the result is then incomplete anyway.
+	if x.received >= 0 && result.Received != x.received && len(sum.Unanswered) == 0 {
+		sum.Join(&allbrokers.Coverage{Crossed: max(1, result.Received-x.received)})
+	}
+	x.received = result.Received
 	sum.Positions = result.Positions
 	sum.Interrupted = append(sum.Interrupted, result.Interrupted...)
 	for _, part := range result.Brokers {
@@ -172,7 +184,7 @@ func (x *steps) report(s *command.Streams, isOfNetwork bool) error {
 	for _, b := range sum.Brokers {
 		printPart(s.Out, b.Broker, r.Queue+": "+describeApplied(r, &b.Applied))
 	}
-	missed := x.errMissed(isOfNetwork)
+	missed := x.errMissed()
 	sum.Complete = sum.Complete && missed == nil
 	var gaps, rest error
 	if isOfNetwork {
@@ -185,15 +197,17 @@ func (x *steps) report(s *command.Streams, isOfNetwork bool) error {
 }
 
 // errMissed returns an error if the action has missed messages that it was meant for. The consumers
-// of one broker's queue may take its messages at any time, so that alone is no error.
-func (x *steps) errMissed(isOfNetwork bool) error {
+// of a queue may take its messages at any time, so that alone is no error.
+func (x *steps) errMissed() error {
 	sum := &x.sum
-	mayHaveCrossed := isOfNetwork && len(sum.Brokers) > 1
 	var missed int64
 	switch {
+	case x.isContinued && x.hasGaps:
+		return message.Errorf(message.Unavailable, "incomplete: a broker did not answer when the first"+
+			" command began, so its messages are left out")
 	case x.isContinued:
 		missed = sum.Gone + sum.InFlight + sum.Transacted + sum.InDoubt
-	case x.request.Consumed || mayHaveCrossed:
+	case x.request.Consumed:
 		missed = sum.Gone
 	}
 	if missed == 0 {

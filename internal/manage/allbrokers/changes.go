@@ -225,6 +225,9 @@ type Applied struct {
 	// that have failed, to continue with later.
 	Positions   PerBroker `json:"positions,omitempty"`
 	Interrupted PerBroker `json:"interrupted,omitempty"`
+	// Received counts the queue's messages that the brokers had received over bridges before the
+	// request. If it differs between two steps, messages have crossed in between.
+	Received int64 `json:"received,omitempty"`
 }
 
 // AppliedPart is one broker's part of Applied. If that broker has failed, it has done at least
@@ -276,7 +279,7 @@ func (n *Network) Apply(ctx context.Context, request MessageRequest,
 		own.Rate = cmp.Or(rates[b], own.Rate)
 		return applyOn(ctx, b, own, sums)
 	}
-	result := &Applied{}
+	result := &Applied{Received: q.received()}
 	holders := selected.among(q.holders())
 	atOnce := max(len(holders), 1)
 	hasLimit := request.Limit > 0

@@ -75,6 +75,17 @@ func (q *queue) finish(ctx context.Context) Coverage {
 	return c
 }
 
+// received returns the Applied.Received of the states before the request.
+func (q *queue) received() (n int64) {
+	if q.isOfConsumed {
+		return 0
+	}
+	for _, a := range q.before {
+		n += a.value.Received
+	}
+	return n
+}
+
 // cutoffs returns those of the states before the request.
 func (q *queue) cutoffs() (all PerBroker) {
 	for _, a := range q.before {

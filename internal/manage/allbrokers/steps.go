@@ -31,7 +31,7 @@ func (q *queue) step(ctx context.Context, request *MessageRequest,
 		}
 	}
 	brokers := slices.DeleteFunc(q.holders(), func(b *broker) bool { return !positions.admits(b) })
-	result := &Applied{}
+	result := &Applied{Received: q.received()}
 	result.Brokers = partsOf(askAll(ctx, q.round, brokers,
 		func(ctx context.Context, b *broker) (*AppliedPart, error) {
 			own := requestFor(b)
@@ -63,8 +63,12 @@ func (q *queue) step(ctx context.Context, request *MessageRequest,
 	} else {
 		result.Positions = slices.Concat(result.Positions, waiting)
 	}
-	// A message that has crossed a bridge since the beginning counts as gone, so none is missed.
-	result.Coverage = Coverage{Complete: failed == nil, Unanswered: failed}
+	var crossed int64
+	if len(result.Positions) == 0 { // the Received of a further step would include these
+		crossed = q.finish(ctx).Crossed
+	}
+	result.Coverage = Coverage{Complete: failed == nil && crossed == 0, Unanswered: failed,
+		Crossed: crossed}
 	return result, nil
 }
 
