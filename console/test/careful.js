@@ -291,7 +291,8 @@ export function carefulSteps(where, address) {
       };
       while (!(await isBack().catch(() => false))) await page.waitForTimeout(200);
       await press(dialog, "Continue");
-      await see(page, "Replayed 6 messages. Possible repeats, with the redelivered flag: 2.");
+      // A broker that has restarted flags all its further copies, and not only the repeated step.
+      await see(page, /Replayed 6 messages\. Possible repeats, with the redelivered flag: [2-4]\./);
       assert.equal(await wantCopies(page, "careful.again", 6), 2);
     },
     /ERR_|50[023]|409/,

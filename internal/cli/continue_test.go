@@ -57,7 +57,7 @@ func startStepProxy(t *testing.T, address string, kill func(broker string)) *ste
 		case cutAtTheEnd, killAtTheEnd:
 			next.ServeHTTP(httptest.NewRecorder(), r)
 			if fault == killAtTheEnd {
-				p.kill(p.latestBroker())
+				p.killLatest()
 			}
 		}
 		panic(http.ErrAbortHandler)
@@ -91,6 +91,13 @@ func (p *stepProxy) plan(faults ...stepFault) {
 	p.faults = faults
 }
 
+func (p *stepProxy) killLatest() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.kill(p.broker)
+}
+
+// latestBroker also waits for a kill, so that the caller may restart the broker.
 func (p *stepProxy) latestBroker() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,6 +206,7 @@ func TestAContinuedCommandSparesNewMessagesAndReportsMissingOnes(t *testing.T) {
 	move := "move orders other --rate 2 --url " + proxy.url
 	proxy.plan(passAnswer, killAtTheEnd)
 	token := interrupted(t, move)
+	proxy.latestBroker()
 	a.Restart()
 	repeatUntil(t, exitDone, ``, always("list", "queues", "--url", proxy.url))
 	expectSteps(t, []commandStep{
