@@ -152,7 +152,7 @@ func TestStepsReportWhatIsHeldOrGoneAndLogOneLine(t *testing.T) {
 	h.apply(admin.Request{Action: admin.Delete, Queue: queueQ, Skip: 7})
 	at = h.step(r, at).Next
 	h.connect("g", "g", "", nil).consume("g", queueQ)
-	if got := h.finish(r, at); got != (admin.Result{Gone: 3, Held: admin.Held{InFlight: 3}}) {
+	if got := h.finish(r, at); got != (admin.Result{Gone: 3, InFlight: 3}) {
 		t.Errorf("%+v", got)
 	}
 	var lines []string

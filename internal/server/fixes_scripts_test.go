@@ -78,6 +78,13 @@ var consumerFixes = []fixCase{
 			"; sub a Q as C; run 1s", 2}},
 	{message.SimilarName, "use the same destination", played{"queue://q",
 		"broker a; sub a q as C; " + threeMessages, "close C; sub a Q as C; run 1s", 3}},
+	{message.NoTarget, "consume from its queue", played{ordersTopic,
+		"broker a;" + threeOrders, "sub a " + billingQueue + " as C; run 1s;" + threeOrders, 3}},
+	{message.QueueSkipped, "start the service", played{billingQueue,
+		"broker a\n  <destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>" +
+			selectorAware + "</virtualDestinations></virtualDestinationInterceptor>" +
+			"</destinationInterceptors>; sub a " + billingQueue + " as C; run 1s; close C;" + threeOrders,
+		"sub a " + billingQueue + " as C; run 1s;" + threeOrders, 3}},
 	{message.Uncommitted, "make the producer commit", played{"",
 		"broker a; sub a Q as C; send a Q n=3 begin; run 1m", "send a Q commit; run 1s", 4}},
 	{message.Isolated, "wait until the consumer has acknowledged", played{"",

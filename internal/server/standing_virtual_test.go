@@ -12,6 +12,7 @@ import (
 const (
 	ordersTopic  = "topic://VirtualTopic.Orders"
 	billingQueue = "Consumer.billing.VirtualTopic.Orders"
+	threeOrders  = " run 1s; send a " + ordersTopic + " n=3; run 1s"
 )
 
 // ends returns the brokers of a producer and of its consumer, which may be the same.
