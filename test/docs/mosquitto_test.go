@@ -30,7 +30,8 @@ func startMosquitto(t *testing.T, centre, more string) string {
 	port, file := broker.FreePort(t), filepath.Join(t.TempDir(), "mosquitto.conf")
 	text := fmt.Sprintf("listener %d 127.0.0.1\nallow_anonymous true\n%s%s\n", port, bridge, more)
 	must.OK(t, os.WriteFile(file, []byte(text), 0o600))
-	child.Start(t, exec.Command(program, "-c", file))
+	// Mosquitto changes its user, which cancels the signal that ends a child with its parent.
+	t.Cleanup(child.Start(t, exec.Command(program, "-c", file)).Kill)
 	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	wait.For(t, wait.Timeout, "Mosquitto's port", func() (string, bool) {
 		conn, err := net.Dial("tcp", address)
