@@ -353,7 +353,10 @@ func oneWay(which int) func(*plan) staged {
 		})
 		p.flows = slices.DeleteFunc(p.flows, func(other flow) bool {
 			path := p.path(other.from, other.to)
-			return other != f && slices.Contains(path, from) && slices.Contains(path, to)
+			// A higher TTL would let a durable subscription use the added connector. The repair removes
+			// that connector, and the orphaned subscription would be a further fault.
+			mayDetour := p.shape == "full" && strings.Contains(other.options, "durable=")
+			return other != f && (mayDetour || (slices.Contains(path, from) && slices.Contains(path, to)))
 		})
 		victim := &p.flows[slices.Index(p.flows, f)]
 		reasons := "ONE_WAY"
