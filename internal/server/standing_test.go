@@ -98,9 +98,9 @@ func (r *standingRun) apply(p *plan) {
 	for i := range before.flows {
 		if f := &before.flows[i]; !slices.Contains(p.flows, *f) && !f.isAbsent {
 			r.play("close C." + f.name())
-			hasMoved := func(x flow) bool { return x.destination == f.destination && x.to != f.to }
+			stays := func(x flow) bool { return x.destination == f.destination && x.to == f.to }
 			// A subscription that is left behind would be a further fault.
-			if strings.Contains(f.options, "durable=ledger") && slices.ContainsFunc(p.flows, hasMoved) {
+			if strings.Contains(f.options, "durable=ledger") && !slices.ContainsFunc(p.flows, stays) {
 				r.play(fmt.Sprintf("unsubscribe %s as C.%s durable=ledger", f.to, f.name()))
 			}
 		}
