@@ -17,7 +17,7 @@ import (
 //
 //   - A subscription for the peer's own consumers, unless it may carry durable routes.
 //   - Under a consumerTTL of 1, a subscription for the consumers of a broker that the peer hears
-//     itself. The peer is told when it no longer hears that broker.
+//     itself. The advisory follows when the peer stops hearing that broker.
 //   - For its first youngAge, a route to a topic or a temporary destination on a broker with which
 //     the peer is directly linked, if mesh.go may not hide it for good. The peer would not use such
 //     a detour during its hold-down anyway, and it shortens the hold-down by the route's age.
