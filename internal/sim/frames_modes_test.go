@@ -22,22 +22,18 @@ type meshMode struct {
 	repeated        []string // the steps whose news each broker still repeats to all the others
 }
 
-var (
-	// Package sharing leaves out the routes of a receiver's direct peers only with roamingClients.
-	repeatedUnderTTL = []string{"shared subscription"}
-	// Without roamingClients, each broker needs a detour for these subscriptions before a link fails.
-	// The steps come once in a subscriber's life, and not with each call.
-	repeatedOnRoutes = []string{"shared subscription", "MQTT session", "durable subscription",
-		"new queue of a virtual topic"}
-)
+// Without roamingClients, each broker needs a detour for these subscriptions before a link fails.
+// The steps come once in a subscriber's life, and not with each call.
+var repeatedOnRoutes = []string{"shared subscription", "MQTT session", "durable subscription",
+	"new queue of a virtual topic"}
 
 var meshModes = []meshMode{
 	{name: "one hop, duplex", link: "link X=Y name=toY ttl=1",
-		framesOfRequest: 4, repeated: repeatedUnderTTL},
+		framesOfRequest: 4},
 	{name: "one hop, one way", link: "link X->Y name=toY ttl=1\nlink Y->X name=toX ttl=1",
-		framesOfRequest: 4, repeated: repeatedUnderTTL},
+		framesOfRequest: 4},
 	{name: "one hop, with a list", link: "link X=Y name=toY ttl=1 excluded=(LOCAL.>)",
-		framesOfRequest: 4, repeated: repeatedUnderTTL},
+		framesOfRequest: 4},
 	{name: "routed, duplex", link: "link X=Y name=toY",
 		framesOfRequest: 4, repeated: repeatedOnRoutes},
 	{name: "routed, one way", link: "link X->Y name=toY\nlink Y->X name=toX",

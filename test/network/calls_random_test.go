@@ -78,6 +78,17 @@ func (c *calls) addCall() {
 	c.add("run %s", c.pick("1ms", "3ms", "20ms", "200ms"))
 }
 
+// addHandOver adds a requester whose replies another connection consumes, on any broker.
+func (c *calls) addHandOver() (owner, reader string) {
+	owner = c.newName()
+	reader = c.newName()
+	c.add("request %s ASK.%s as %s n=3 every=%s idle", c.anyBroker(), c.anyBroker(), owner,
+		c.pick("1ms", "100ms", "1s"))
+	c.add("run %s", c.pick("100ms", "150ms", "500ms", "3s"))
+	c.add("sub %s temp-queue://ID:%s-1:1 as %s", c.anyBroker(), owner, reader)
+	return owner, reader
+}
+
 func (c *calls) addFault() {
 	link := c.pick(c.links...)
 	oneWay := strings.Replace(link, "-", "->", 1)
@@ -146,15 +157,16 @@ func (c *calls) playCalm(t *testing.T) {
 				c.pick("", " confirmed"))
 		}
 	}
+	owner, reader := c.addHandOver()
 	c.add("run 10s")
 	c.play(t)
-	for _, name := range requesters {
+	for _, name := range append(requesters, reader) {
 		c.add("count %s", name)
 		if out := c.play(t); !strings.Contains(out, "got 3, 3 different") {
 			c.fail(t, "replies are missing: %s", out)
 		}
 	}
-	c.add("temps")
+	c.add("close %s %s\nrun 5s\ntemps", reader, owner)
 	if out := c.play(t); strings.Count(out, "=0") != len(c.brokers) {
 		c.fail(t, "stand-ins are left: %s", out)
 	}

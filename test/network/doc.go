@@ -192,6 +192,7 @@
 //	request a,b,c q.requests as CA [n=3] [every=100ms] · move CA [noticed=5s]
 //	    Sends requests while it is connected, and fails over to the next broker with its temporary
 //	    queue. move breaks its connection. settle requires that replies still reach that queue.
+//	    With the option idle, the requester opens no consumer, so that another connection can.
 //	converse a q.requests as CA [n=3] [topic] [wait=1s] [tries] [confirmed]
 //	    Sends requests one at a time, each with a new temporary queue or topic that it deletes
 //	    afterwards. With tries, the command is skipped while the broker is down. With confirmed, each

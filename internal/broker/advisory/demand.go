@@ -107,12 +107,7 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 		p.mesh.addRoute(a)
 	}
 	p.spare(a)
-	if name := s.Info.Destination; name.IsTemp() && len(p.ends.byPeer) > 0 {
-		// If the owner's consumer has closed, the peers must now send the replies to this one.
-		if d := p.dests.Find(name); d != nil && d.Temp.Owner != nil {
-			p.sendAllEnds()
-		}
-	}
+	p.uncoverFor(s)
 	to := p.audienceOf(a)
 	p.publishConsumer(to, s.Info, false, s.Properties())
 	p.durableChanged(s.Info, to.hidden)

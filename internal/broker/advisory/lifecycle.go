@@ -26,6 +26,7 @@ func (p *Publisher) listenToLifecycle() {
 		p.destinationChanged(audience{}, d, message.AddDestination)
 	})
 	p.dests.Events.Removed.Add(func(d *dest.Destination) {
+		p.endImplied(d)
 		to := p.mesh.tempRemoved(d)
 		to.omits = p.omitsRemoval(d)
 		to.mayWait = d.Name.IsTemp()
@@ -47,17 +48,20 @@ func (p *Publisher) listenToLifecycle() {
 	p.consumers.Events.AdvisorySubscribed.Add(p.subs.add)
 	p.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
 		p.demand.addConsumer(c)
-		p.ConsumerOpened(c.Info(), c.Demand().Properties()...)
+		p.dests.NoteAdvertised(c.Info().Destination)
+		p.publishConsumer(p.coverOpened(c), c.Info(), false, c.Demand().Properties())
 		p.replayToConsumer(c)
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
 		p.subs.remove(c)
 		p.ends.forget(c.Conn().Peer.ID, c, nil)
 		p.demand.removeConsumer(c)
-		p.publishConsumer(audience{}, c.Info(), true,
+		p.publishConsumer(p.coverClosed(c), c.Info(), true,
 			network.RemoteDemand{Since: c.Demand().Since}.Properties())
 	})
 	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {
+		d, _ := p.impliedFor(c)
+		p.uncover(d) // The peers would take the change for a new consumer, and never hear of its end.
 		p.DemandChanged(c.Info(), c.Demand())
 	})
 }
@@ -117,10 +121,10 @@ func (p *Publisher) emitProducer(emit emitter, x *ingress.Producer, data message
 	}
 }
 
-// ConsumerOpened advertises a consumer.
-func (p *Publisher) ConsumerOpened(info *message.ConsumerInfo, props ...message.Property) {
+// ConsumerOpened advertises the consumer of an offline durable subscription.
+func (p *Publisher) ConsumerOpened(info *message.ConsumerInfo) {
 	p.dests.NoteAdvertised(info.Destination)
-	p.publishConsumer(audience{}, info, false, props)
+	p.publishConsumer(audience{}, info, false, nil)
 }
 
 // publishConsumer advertises the start or end of a consumer or a bridge's subscription.

@@ -14,18 +14,22 @@ import (
 // (repeats.go) and may delay some others (ends.go). ActiveMQ and 0.10.0 never send the command.
 //
 // Under a consumerTTL of 1, the command also lists the brokers whose consumers the sender hears of
-// directly. A wrong list cannot affect a message, because the sender uses the repeated consumers
-// only to explain why a message waits (TTL_CONSUMER). So the command needs no trusted link.
+// directly. The sender uses the repeated consumers only to explain why a message waits
+// (TTL_CONSUMER). On a link that routes, the command lists all other Hopwire peers of the sender.
+// Either list has furtherPeers if the sender has any peer that the list does not name.
 //
-// On a link that routes, the command lists all other Hopwire peers of the sender. A wrong list can
-// only shorten a wait for the sender's own side of the network; see HasOnlyNeighbours.
+// A wrong list affects only the sender's own side of the network; see HasOnlyNeighbours and
+// forwardsRepliesToAll. So the command needs no trusted link.
 
 const (
 	// hearsCommand has a sorted JSON list of broker ids.
 	hearsCommand = "hears"
-	// manyPeers replaces the ids in the list that a hub sends on a link that routes.
-	manyPeers message.BrokerID = "*"
+	// furtherPeers stands for the peers that a list does not name, such as those of ActiveMQ.
+	furtherPeers message.BrokerID = "*"
 )
+
+// listOfHub names nobody, because each change would cost a hub the square of its links.
+var listOfHub = []message.BrokerID{furtherPeers}
 
 // neighbours has the hearsCommands that this broker has sent and received.
 type neighbours struct {
@@ -103,7 +107,7 @@ func (p *Publisher) sendHears(l *channels.Link) {
 		return
 	}
 	n, list := &p.neighbours, p.heardBeside(l)
-	n.hasSentIDs = n.hasSentIDs || !slices.Equal(list, listOfHub(l))
+	n.hasSentIDs = n.hasSentIDs || !slices.Equal(list, listOfHub)
 	if before, wasSent := n.sent[l]; wasSent && slices.Equal(before, list) {
 		return
 	}
@@ -113,31 +117,26 @@ func (p *Publisher) sendHears(l *channels.Link) {
 }
 
 // heardBeside returns the list for a link. Under a TTL, it has the other peers whose bridges serve
-// every destination that the link's bridge serves. A hub lists nobody, because each change would
-// cost it the square of its links.
+// every destination that the link's bridge serves.
 func (p *Publisher) heardBeside(l *channels.Link) []message.BrokerID {
-	list, ofHub := []message.BrokerID{}, listOfHub(l)
 	if p.channels.HasManyLinks() {
-		return ofHub
+		return listOfHub
 	}
+	list := []message.BrokerID{}
 	for _, other := range p.channels.All() {
 		isListed := l.Terms.Routed || (other.Forwards && includesAll(&other.Terms, &l.Terms))
 		if isListed && other.Peer != l.Peer && !slices.Contains(list, other.Peer) {
 			list = append(list, other.Peer)
 		}
 		if len(list) > network.HubLinks {
-			return ofHub
+			return listOfHub
 		}
+	}
+	if p.channels.PeerCount() > len(list)+1 { // The link's own peer is not listed.
+		list = append(list, furtherPeers)
 	}
 	slices.Sort(list)
 	return list
-}
-
-func listOfHub(l *channels.Link) []message.BrokerID {
-	if l.Terms.Routed {
-		return []message.BrokerID{manyPeers}
-	}
-	return []message.BrokerID{}
 }
 
 // LinksOpened counts the links that have opened. A broadcast covers none that opens after it.
@@ -167,7 +166,8 @@ func includesAll(terms, other *network.LinkTerms) bool {
 
 func (p *Publisher) onHears(l *channels.Link, body string) (valid bool) {
 	var list []message.BrokerID
-	if json.Unmarshal([]byte(body), &list) != nil || list == nil || len(list) > network.HubLinks {
+	const maxLength = network.HubLinks + 1 // with furtherPeers
+	if json.Unmarshal([]byte(body), &list) != nil || list == nil || len(list) > maxLength {
 		return false
 	}
 	slices.Sort(list)
@@ -178,6 +178,7 @@ func (p *Publisher) onHears(l *channels.Link, body string) (valid bool) {
 
 // reviewSpared is called when a link with a peer has opened, has closed or has brought a list.
 func (p *Publisher) reviewSpared(peer message.BrokerID) {
+	p.uncoverAll()
 	n := &p.neighbours
 	before := n.spared[peer]
 	delete(n.spared, peer)

@@ -8,10 +8,12 @@
 //
 // A new subscriber first gets advisories for everything that exists, in one event on the loop. A
 // hub leaves out some for its spokes (hub.go), and no broker repeats what two directly linked peers
-// tell each other (mesh.go) or what a peer would ignore (repeats.go).
+// tell each other (mesh.go) or what a peer would ignore (repeats.go). In a full mesh, a temporary
+// queue implies its owner's consumer (implied.go).
 package advisory
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -71,6 +73,7 @@ type Publisher struct {
 	neighbours neighbours
 	repeats    repeats
 	ends       ends
+	implied    map[*dest.Destination]*impliedConsumer
 
 	lastWithCreator struct{ plain, named *message.Message } // see withCreator
 }
@@ -81,8 +84,9 @@ func New(d Deps, c Config) *Publisher {
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
 		subs: newSubscribers(), demand: newDemand(), mesh: newMesh(),
 		neighbours: newNeighbours(), repeats: newRepeats(),
-		ends: ends{byPeer: map[message.BrokerID][]end{}},
-		role: spokeRole{waiting: map[string]pendingSync{}},
+		ends:    ends{byPeer: map[message.BrokerID][]end{}},
+		implied: map[*dest.Destination]*impliedConsumer{},
+		role:    spokeRole{waiting: map[string]pendingSync{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
 			apart: map[memberKey]bool{}}}}
@@ -97,6 +101,7 @@ func (p *Publisher) Listen() {
 	p.listenAsHub()
 	p.listenToMesh()
 	p.listenToNeighbours()
+	p.listenToImplied()
 }
 
 // active reports whether anybody could receive an advisory. It is cheap enough to call before the
@@ -134,7 +139,8 @@ type audience struct {
 	hidden map[message.BrokerID]*hiding // the peers that hear the news directly
 	omits  omission                     // further peers that have no use for the news; may be nil
 
-	mayWait bool // see ends.go
+	mayWait bool  // see ends.go
+	dateMs  int64 // the wall time of news that is sent late; 0 means now
 
 	// Set by publishTo if spokesOnly or visible need them.
 	spokes map[message.BrokerID]*spoke
@@ -173,7 +179,9 @@ func (p *Publisher) publishTo(to audience, name string, data message.Command,
 		bridges = slices.DeleteFunc(bridges, func(b Bridge) bool { return !b.Subscription().Hopwire })
 	}
 	if len(consumers)+len(bridges) > 0 {
-		p.deliver(consumers, bridges, p.newMessage(topic, data, props), to.mayWait)
+		m := p.newMessage(topic, data, props)
+		m.BrokerInTime = cmp.Or(to.dateMs, m.BrokerInTime)
+		p.deliver(consumers, bridges, m, to.mayWait)
 	}
 }
 

@@ -82,7 +82,9 @@ func (p *Publisher) countBridge(c *conn.Conn, by int) {
 // countLink records that a link has started or ended, and reports a change of the role.
 func (p *Publisher) countLink(peer message.BrokerID, name string, by int) {
 	relayed := p.channels.RelaysRoutes()
+	p.uncoverAll()
 	p.channels.CountBridge(peer, name, by)
+	p.renewHears()
 	if p.channels.RelaysRoutes() != relayed {
 		for _, l := range p.channels.All() {
 			p.sendRole(l)

@@ -199,6 +199,8 @@ type Events struct {
 	Created, Removed core.Listeners[*Destination]
 	// Declared is notified of each destination that a reloaded configuration declares.
 	Declared core.Listeners[message.Destination]
+	// CreatedByOwner follows Created if a client has created a temporary destination of its own.
+	CreatedByOwner core.Listeners[*Destination]
 	// OwnerChanged is notified when the path to the owner of a temporary destination changes.
 	OwnerChanged core.Listeners[*Destination]
 	// CreatorLearned is notified when the creator of an existing temporary destination becomes known.

@@ -129,7 +129,8 @@ func (r *Registry) AddTemp(c *conn.Conn, name message.Destination) error {
 		return err
 	}
 	d := r.Find(name)
-	if d == nil {
+	isNew := d == nil
+	if isNew {
 		if err := c.Permissions.Check(access.Create, name); err != nil {
 			return err
 		}
@@ -137,6 +138,9 @@ func (r *Registry) AddTemp(c *conn.Conn, name message.Destination) error {
 	}
 	if !r.IsHiddenFrom(c.Principal.User, name, ByName) {
 		d.Own(c)
+	}
+	if isNew && d.Temp.Owner == c && name.TempOwner() == c.ID && !c.IsBridge {
+		r.Events.CreatedByOwner.Notify(d)
 	}
 	return nil
 }

@@ -17,11 +17,12 @@ type requester struct {
 	*client
 	brokers []*sim.Node
 	temp    message.Destination
+	isIdle  bool // it opens no consumer
 }
 
 // request starts a requester, which sends its requests at intervals while it is connected.
 func (s *Script) request(l line) error {
-	r := &requester{client: &client{c: s.w.Client(l.as())}}
+	r := &requester{client: &client{c: s.w.Client(l.as())}, isIdle: l.has("idle")}
 	for name := range strings.SplitSeq(l.word(0), ",") {
 		n, err := s.node(name)
 		if err != nil {
@@ -66,15 +67,20 @@ func (s *Script) moveRequester(r *requester, skip int) {
 			continue
 		}
 		r.at = n
-		if r.s != nil {
+		if r.temp.IsZero() {
+			r.temp = r.c.Temp()
+		} else {
 			r.c.RestoreTemp(r.temp)
-			r.s = r.s.Resume()
-			return
 		}
-		r.temp = r.c.Temp()
-		r.s = r.c.Consume(sim.ConsumerSpec{From: r.temp, Handle: func(m *message.Message) {
-			r.got = append(r.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
-		}})
+		switch {
+		case r.isIdle:
+		case r.s != nil:
+			r.s = r.s.Resume()
+		default:
+			r.s = r.c.Consume(sim.ConsumerSpec{From: r.temp, Handle: func(m *message.Message) {
+				r.got = append(r.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
+			}})
+		}
 		return
 	}
 	s.w.After(retryAfter, func() { s.moveRequester(r, skip) })
@@ -102,7 +108,7 @@ func (s *Script) checkRequesters() {
 	}
 	s.w.Run(s.w.Slowed(relinkTime))
 	for _, name := range slices.Sorted(maps.Keys(s.requesters)) {
-		if r := s.requesters[name]; r.c.Node() != nil {
+		if r := s.requesters[name]; r.c.Node() != nil && !r.isIdle {
 			s.checkRequester(r)
 		}
 	}

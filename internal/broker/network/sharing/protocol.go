@@ -315,8 +315,12 @@ func (g *group) commandFor(l *link, o *outlook, isAsked bool) string {
 	return string(encode(c))
 }
 
-// withoutDetours leaves out the routes that a link's peer gets directly from their next broker.
+// withoutDetours leaves out the routes that a link's peer gets directly from their next broker, or
+// would not admit.
 func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
+	if !l.Terms.Routed && l.Terms.ConsumerTTL == 1 {
+		return slices.DeleteFunc(routes, func(r route) bool { return len(r.Path) > 1 })
+	}
 	isDetour := func(r route) bool {
 		return len(r.Path) > 1 && slices.Contains(l.direct, r.Path[len(r.Path)-2])
 	}
