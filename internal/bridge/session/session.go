@@ -394,7 +394,8 @@ func (s *Session) setUp() {
 		CreatedByDuplex: s.accepted,
 		Duplex:          s.accepted || s.opts.Duplex,
 		RemoteIP:        s.hello.Remote,
-		Temps:           s.bridgesTemps()})
+		Temps:           s.bridgesTemps(),
+		Hopwire:         s.hello.HopwireLevel > 0})
 	s.openChannel()
 	if !s.opts.StaticBridge && afterChannel {
 		s.openAdvisories(false)
@@ -576,7 +577,8 @@ func (s *Session) End(err error) {
 	}
 	if s.ticker != nil {
 		s.group.local.Advise(network.Event{Peer: s.peer, Link: s.localConn, CreatedByDuplex: s.accepted,
-			RemoteIP: s.hello.Remote, Temps: s.bridgesTemps()})
+			RemoteIP: s.hello.Remote, Temps: s.bridgesTemps(),
+			Hopwire: s.hello.HopwireLevel > 0})
 	}
 	reason := "stopped"
 	if err != nil {

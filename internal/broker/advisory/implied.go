@@ -64,16 +64,17 @@ func (p *Publisher) imply(d *dest.Destination) {
 // can forward replies to each of them.
 func (p *Publisher) forwardsRepliesToAll() bool {
 	n := &p.neighbours
-	if len(n.spared) == 0 || len(n.spared) != p.channels.PeerCount() ||
-		p.channels.SummarizesRoutes() {
+	if len(n.spared) == 0 || n.toActiveMQ > 0 || p.channels.SummarizesRoutes() {
 		return false
 	}
+	isFurther := func(id message.BrokerID) bool { return !n.isSpared(id) }
 	for _, l := range p.channels.All() {
-		isFurther := func(id message.BrokerID) bool { return !n.isSpared(id) }
-		forwardsReplies := func(x peers.Link) bool { return x.Peer.ID == l.Peer && x.Temps }
-		if slices.ContainsFunc(n.received[l], isFurther) ||
-			!slices.ContainsFunc(p.peers.Links(), forwardsReplies) ||
-			(l.Forwards && !l.Terms.Routed && l.Terms.MessageTTL == 0) {
+		if isFurther(l.Peer) || slices.ContainsFunc(n.received[l], isFurther) {
+			return false
+		}
+		bridgesTemps := func(x peers.Link) bool { return x.Peer.ID == l.Peer && x.Temps }
+		forwardsNothing := l.Forwards && !l.Terms.Routed && l.Terms.MessageTTL == 0
+		if forwardsNothing || !slices.ContainsFunc(p.peers.Links(), bridgesTemps) {
 			return false
 		}
 	}

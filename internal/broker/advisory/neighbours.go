@@ -37,6 +37,7 @@ type neighbours struct {
 	// hasSentIDs means that some list in sent differs from the one that a hub sends.
 	hasSentIDs bool
 	opened     uint64 // counts the links that have opened
+	toActiveMQ int    // the number of bridges to or from ActiveMQ
 
 	// spared has the peers that have sent the command on each of their bridges.
 	spared map[message.BrokerID]sparedPeer
@@ -81,6 +82,13 @@ func (p *Publisher) listenToNeighbours() {
 		p.reviewSpared(l.Peer)
 		p.renewHears()
 	})
+}
+
+// countActiveMQ records that a bridge to or from ActiveMQ has started (1) or ended (-1).
+func (p *Publisher) countActiveMQ(by int) {
+	p.uncoverAll()
+	p.neighbours.toActiveMQ += by
+	p.renewHears()
 }
 
 // ignoresRepeats reports whether the bridge of a link takes only routes from beyond its peer.
@@ -132,7 +140,10 @@ func (p *Publisher) heardBeside(l *channels.Link) []message.BrokerID {
 			return listOfHub
 		}
 	}
-	if p.channels.PeerCount() > len(list)+1 { // The link's own peer is not listed.
+	isUnlisted := func(other *channels.Link) bool {
+		return other.Peer != l.Peer && !slices.Contains(list, other.Peer)
+	}
+	if p.neighbours.toActiveMQ > 0 || slices.ContainsFunc(p.channels.All(), isUnlisted) {
 		list = append(list, furtherPeers)
 	}
 	slices.Sort(list)

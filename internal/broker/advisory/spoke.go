@@ -77,14 +77,15 @@ func (p *Publisher) countBridge(c *conn.Conn, by int) {
 	if c.IsBridge {
 		p.countLink(c.Peer.ID, c.Peer.Name, by)
 	}
+	if c.IsBridge && !c.Peer.Hopwire {
+		p.countActiveMQ(by)
+	}
 }
 
 // countLink records that a link has started or ended, and reports a change of the role.
 func (p *Publisher) countLink(peer message.BrokerID, name string, by int) {
 	relayed := p.channels.RelaysRoutes()
-	p.uncoverAll()
 	p.channels.CountBridge(peer, name, by)
-	p.renewHears()
 	if p.channels.RelaysRoutes() != relayed {
 		for _, l := range p.channels.All() {
 			p.sendRole(l)
@@ -204,9 +205,12 @@ func sendQueues(l *channels.Link, names []string) {
 
 // linkChanged counts a link of one of this broker's bridges.
 func (p *Publisher) linkChanged(e network.Event) {
+	by := -1
 	if e.Started {
-		p.countLink(e.Peer.ID, e.Peer.Name, 1)
-	} else {
-		p.countLink(e.Peer.ID, e.Peer.Name, -1)
+		by = 1
+	}
+	p.countLink(e.Peer.ID, e.Peer.Name, by)
+	if !e.Hopwire {
+		p.countActiveMQ(by)
 	}
 }

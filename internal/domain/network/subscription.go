@@ -246,6 +246,7 @@ type Event struct {
 	// link may start before its predecessor is known to have ended.
 	Link            message.ConnectionID
 	Started         bool // false means stopped
+	Hopwire         bool // the peer is a Hopwire broker
 	CreatedByDuplex bool
 	Duplex          bool // the peer also forwards over the link
 	RemoteIP        string

@@ -77,9 +77,6 @@ func (n *Neighbours) countChannel(c *network.Channel, by int) {
 	}
 }
 
-// PeerCount returns the number of linked brokers, including those of ActiveMQ.
-func (n *Neighbours) PeerCount() int { return len(n.bridges) }
-
 // Has reports whether there is a link to a Hopwire peer.
 func (n *Neighbours) Has(peer message.BrokerID) bool { return n.hopwire[peer] > 0 }
 
