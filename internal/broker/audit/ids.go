@@ -105,7 +105,9 @@ func (t *IDs) Count() int {
 	return t.Len() - t.sources
 }
 
-// countSource adds change to the number of sources, if the entry at a position is one.
+// countSource adds change to the source counts of the table and of the entry's block, if the entry
+// at position stands for a source: a received message from which a consumer has derived a send.
+// Call it with 1 when an entry is added or becomes a source, and with -1 before it is removed.
 func (t *IDs) countSource(position uint64, change int) {
 	if t.entry(position).fingerprint.IsSource() {
 		t.blocks[position/idBlockEntries-t.head/idBlockEntries].sources += change

@@ -29,7 +29,8 @@ const (
 )
 
 const (
-	// jumpDelay collects the jumps that a hub passes on.
+	// jumpDelay is how long a broker waits before it tells its peers that its network clock has
+	// jumped forward. A hub that follows many spokes then sends one update for all their jumps.
 	jumpDelay = 50 * time.Millisecond
 	// sharePeriod is how often brokers with roamingClients exchange their time, because clocks drift
 	// apart on a quiet link.
