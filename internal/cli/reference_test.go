@@ -61,13 +61,19 @@ type flagSet struct {
 
 // sharedFlags names the flags of each set, as one command has them.
 var sharedFlags = []struct{ title, command, flags string }{
-	{"Choosing a broker", "status", "broker pid data-dir url user password-file ca password"},
+	{"Choosing a broker", "status", "broker pid data-dir url user password-file ca"},
 	{"Acting on all brokers", "purge", "all-brokers"},
 	{"Selecting messages", "purge", "selector grep ignore-case group"},
+	{"Selecting by time", "purge", "since until"},
+	{"Limiting an action", "purge", "id limit dry-run"},
+	{"Pacing and continuing an action", "retry", "rate continue"},
 	{"Connecting as a client", "send", "brokerUrl broker"},
 	{"Logging in as a client", "send", "user password password-file"},
 	{"A client's key stores", "send", "trustStore.* keyStore.* keyFile"},
+	{"Encrypting and decrypting", "encrypt", "input password.* algorithm"},
 	{"Reading a configuration", "start", "compat define"},
+	{"Reach in a network", "start", "one-hop"},
+	{"Clients in a network", "start", "clients"},
 	{"Starting a broker", "start",
 		"check no-wait ignore-.* strict-listeners allow-new-connectors no-sharing no-history trace"},
 	{"The HTTP port", "start", "http.*"},
@@ -81,7 +87,7 @@ func flagSets(commands []*kong.Node) (sets []flagSet) {
 		names := regexp.MustCompile("^(" + strings.ReplaceAll(shared.flags, " ", "|") + ")$")
 		i := slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == shared.command })
 		for _, f := range commands[i].Flags {
-			if names.MatchString(f.Name) {
+			if names.MatchString(f.Name) && !f.Hidden {
 				set.rows = append(set.rows, flagRow(f))
 			}
 		}
@@ -115,7 +121,9 @@ func writeCommand(page *strings.Builder, command *kong.Node, sets []flagSet) {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", arg.Summary(), markdown(arg.Help)))
 	}
 	for _, f := range command.Flags {
-		rows = append(rows, flagRow(f))
+		if !f.Hidden {
+			rows = append(rows, flagRow(f))
+		}
 	}
 	for _, set := range sets {
 		if !slices.ContainsFunc(set.rows, func(row string) bool { return !slices.Contains(rows, row) }) {
@@ -161,7 +169,7 @@ func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
 	for _, command := range parser.Model.Children {
 		text := golden.SectionWithLinks(page.String(), command.Name)
 		for _, f := range command.Flags {
-			if !strings.Contains(text, flagRow(f)) {
+			if !f.Hidden && !strings.Contains(text, flagRow(f)) {
 				t.Errorf("the page does not lead from %s to --%s", command.Name, f.Name)
 			}
 		}

@@ -453,7 +453,8 @@ No broker starts on a store whose restore was interrupted; run the command again
 Exit codes: 0 done, 1 a damaged backup or a store that has data, 2 wrong file or user, 3 the store
 is in use.`,
 	"retry": `Moves each dead letter back to the queue that it came from, with its redelivery count
-and its expiration reset. Dead letters of topics stay, because all subscribers would get them.`,
+and its expiration reset. A durable subscriber's dead letter returns to that subscriber alone. Other
+dead letters of topics stay, because all subscribers would get them.`,
 	"send": `Sends one persistent message, and waits until the broker confirms it. A body in UTF-8
 becomes a text message, and any other a bytes message. Standard input is sent unchanged, with its
 last newline. Examples:

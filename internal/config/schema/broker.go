@@ -134,7 +134,7 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"acknowledge the messages that they have received, and to end their transactions. 0 means 2 s, "+
 		"and 0.5 s for a client that does not respond").own().within(0, 3_600_000),
 	attr("followDurable", Bool, "false", Supported,
-		"a durable subscription follows its subscriber to a neighbouring broker").own(),
+		"a durable subscription follows its subscriber to another broker").own(),
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+
 		"left behind forwards its messages before it is deleted").own(),
 	attr("peerGroups", Text, "", Supported, "the groups, separated by commas, whose users may "+

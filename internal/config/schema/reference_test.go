@@ -57,9 +57,11 @@ This page lists every element, attribute and URI option of activemq.xml that Hop
 generated from the tables that the reader uses. [Configuration](../start/configuration.md) explains
 placeholders, imports, beans, and what happens to a name that is not listed here.
 
+A setting works as in ActiveMQ, or as its description says, unless the description begins with one
+of these statuses:
+
 | Status | Meaning |
 |---|---|
-| supported | It works as in ActiveMQ, or as its description says. |
 | no effect | It is accepted silently. It tunes something that Hopwire does not have. |
 | not supported | It is accepted and reported, unless it has its default value. |
 | not supported, changes delivery | The same, but messages go elsewhere or at another time. |
@@ -67,6 +69,7 @@ placeholders, imports, beans, and what happens to a name that is not listed here
 | refused | The broker does not start. |
 
 ActiveMQ refuses a file with a setting that is marked "Hopwire only".
+[Transport connectors](../protocols/connectors.md) lists the schemes of URIs.
 `
 
 // reference writes the configuration reference as Markdown: every known element and URI option with
@@ -90,10 +93,6 @@ func reference() string {
 		for _, e := range section.elements {
 			referenceOf(&b, e, printed)
 		}
-	}
-	b.WriteString("\n## Transport schemes\n\n| Scheme | Protocol | Status |\n|---|---|---|\n")
-	for _, s := range Schemes() {
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", s.Name, s.Doc, s.Status)
 	}
 	return b.String()
 }
@@ -141,8 +140,8 @@ func titleOf(e *Element) string {
 
 func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 	title := titleOf(e)
-	fmt.Fprintf(b, "\n### %s\n\n%s\n", title, sentences(e.Doc, "status: "+e.Status.String(),
-		e.Gap.Consequence, e.Gap.Fix))
+	fmt.Fprintf(b, "\n### %s\n\n%s\n", title,
+		withStatus(e.Status, sentences(e.Doc, e.Gap.Consequence, e.Gap.Fix)))
 	var rows, silent []string
 	for _, a := range e.Attributes {
 		status := max(a.Status, e.Status)
@@ -152,12 +151,12 @@ func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 		if doc := a.description(); doc == "" && a.Status == NoEffect {
 			silent = append(silent, "`"+a.Name+"`")
 		} else {
-			rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", a.Name, a.Syntax(),
-				a.defaults(), status, doc))
+			rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", a.Name, a.Syntax(),
+				a.defaults(), withStatus(status, doc)))
 		}
 	}
-	printed.writeTable(b, title,
-		"\n| Name | Type | Default | Status | Description |\n|---|---|---|---|---|\n", rows)
+	printed.writeTable(b, title, "\n| Name | Type | Default | Description |\n|---|---|---|---|\n",
+		rows)
 	if len(silent) > 0 {
 		fmt.Fprintf(b, "\nThese have no effect: %s.\n", strings.Join(silent, ", "))
 	}
@@ -167,11 +166,19 @@ func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 		if p.List {
 			holds += " (any number)"
 		}
-		children = append(children, fmt.Sprintf("| `<%s>` | %s | %s | %s |\n", p.Name, holds,
-			max(p.Status, e.Status), sentences(p.Doc, p.Gap.Consequence, p.Gap.Fix)))
+		children = append(children, fmt.Sprintf("| `<%s>` | %s | %s |\n", p.Name, holds,
+			withStatus(max(p.Status, e.Status), sentences(p.Doc, p.Gap.Consequence, p.Gap.Fix))))
 	}
-	printed.writeTable(b, title, "\n| Child | Contains | Status | Description |\n|---|---|---|---|\n",
-		children)
+	printed.writeTable(b, title, "\n| Child | Contains | Description |\n|---|---|---|\n", children)
+}
+
+// withStatus puts the status in bold before a description. Most settings are supported, which the
+// introduction says once.
+func withStatus(status Status, description string) string {
+	if status == Supported {
+		return description
+	}
+	return strings.TrimSpace("**" + sentences(status.String()) + "** " + description)
 }
 
 func (a *Attribute) description() string {
