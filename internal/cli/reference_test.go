@@ -48,6 +48,8 @@ Every command reads a destination by the same rule:
 
 A duration has a unit: '500ms', '10s', '5m', '2h', '1d' or '1d12h'. Flags that come from ActiveMQ,
 such as '--msgTTL', also take a number of milliseconds. '--selector', or '-s', takes a JMS selector.
+
+The commands, by their purpose:
 `
 
 // markdown escapes help text, in which these characters have no special meaning.
@@ -104,6 +106,21 @@ func (s flagSet) link() string {
 	return "[" + strings.ToLower(s.title[:1]) + s.title[1:] + "](#" + golden.Anchor(s.title) + ")"
 }
 
+// writeContents writes one line of links for each group of commands.
+func writeContents(page *strings.Builder, commands []*kong.Node) {
+	group := ""
+	for _, command := range commands {
+		if command.Group.Key != group {
+			group = command.Group.Key
+			fmt.Fprintf(page, "\n* %s: ", group)
+		} else {
+			page.WriteString(", ")
+		}
+		fmt.Fprintf(page, "[`%[1]s`](#%[1]s)", command.Name)
+	}
+	page.WriteString("\n")
+}
+
 func writeCommand(page *strings.Builder, command *kong.Node, sets []flagSet) {
 	fmt.Fprintf(page, "\n## %s\n\n%s\n\n    hopwire %s\n", command.Name, command.Help,
 		command.Summary())
@@ -147,14 +164,7 @@ func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
 	}
 	var page strings.Builder
 	page.WriteString(golden.CodeSpans(commandsPageHead))
-	group := ""
-	for _, command := range parser.Model.Children {
-		if command.Group.Key != group {
-			group = command.Group.Key
-			fmt.Fprintf(&page, "\n| %s | Purpose |\n|---|---|\n", group)
-		}
-		fmt.Fprintf(&page, "| [`%[1]s`](#%[1]s) | %s |\n", command.Name, command.Help)
-	}
+	writeContents(&page, parser.Model.Children)
 	page.WriteString("\nA flag shown with a value in place of a placeholder has that default.\n")
 	sets := flagSets(parser.Model.Children)
 	for _, command := range parser.Model.Children {
