@@ -146,6 +146,7 @@ func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 		withStatus(e.Status, sentences(e.Doc, e.Gap.Consequence, e.Gap.Fix)))
 	var rows []string
 	var ignored ignoredSettings
+	explained := explainedGaps{}
 	for _, a := range e.Attributes {
 		status := max(a.Status, e.Status)
 		if e.Open { // its listed attributes are read even if the rest is not
@@ -156,7 +157,7 @@ func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 			continue
 		}
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", a.Name, a.documentedType(),
-			a.defaults(), withStatus(status, a.description())))
+			a.defaults(), withStatus(status, explained.once(a.Name, status, a.description()))))
 	}
 	printed.writeTable(b, title, "\n| Name | Type | Default | Description |\n|---|---|---|---|\n",
 		rows)
@@ -171,11 +172,28 @@ func referenceOf(b *strings.Builder, e *Element, printed printedRows) {
 		if p.List {
 			holds += " (any number)"
 		}
+		status := max(p.Status, e.Status)
 		children = append(children, fmt.Sprintf("| `<%s>` | %s | %s |\n", p.Name, holds,
-			withStatus(max(p.Status, e.Status), doc)))
+			withStatus(status, explained.once("<"+p.Name+">", status, doc))))
 	}
 	printed.writeTable(b, title, "\n| Child | Contains | Description |\n|---|---|---|\n", children)
 	ignored.write(b)
+}
+
+// explainedGaps maps the explanation of an unsupported setting to the first setting of a section
+// that has this explanation.
+type explainedGaps map[string]string
+
+// once returns a setting's description, or refers to an earlier setting with the same gap.
+func (explained explainedGaps) once(name string, status Status, description string) string {
+	if status == Supported || description == "" {
+		return description
+	}
+	if first, isRepeat := explained[description]; isRepeat {
+		return "See `" + first + "`."
+	}
+	explained[description] = name
+	return description
 }
 
 // ignoredSettings are the settings of one element that have no effect, grouped by their
