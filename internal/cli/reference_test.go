@@ -48,6 +48,8 @@ Every command reads a destination by the same rule:
 
 A duration has a unit: '500ms', '10s', '5m', '2h', '1d' or '1d12h'. Flags that come from ActiveMQ,
 such as '--msgTTL', also take a number of milliseconds. '--selector', or '-s', takes a JMS selector.
+
+The commands, by their purpose:
 `
 
 // markdown escapes help text, in which these characters have no special meaning.
@@ -61,13 +63,19 @@ type flagSet struct {
 
 // sharedFlags names the flags of each set, as one command has them.
 var sharedFlags = []struct{ title, command, flags string }{
-	{"Choosing a broker", "status", "broker pid data-dir url user password-file ca password"},
+	{"Choosing a broker", "status", "broker pid data-dir url user password-file ca"},
 	{"Acting on all brokers", "purge", "all-brokers"},
 	{"Selecting messages", "purge", "selector grep ignore-case group"},
+	{"Selecting by time", "purge", "since until"},
+	{"Limiting an action", "purge", "id limit dry-run"},
+	{"Pacing and continuing an action", "retry", "rate continue"},
 	{"Connecting as a client", "send", "brokerUrl broker"},
 	{"Logging in as a client", "send", "user password password-file"},
 	{"A client's key stores", "send", "trustStore.* keyStore.* keyFile"},
+	{"Encrypting and decrypting", "encrypt", "input password.* algorithm"},
 	{"Reading a configuration", "start", "compat define"},
+	{"Reach in a network", "start", "one-hop"},
+	{"Clients in a network", "start", "clients"},
 	{"Starting a broker", "start",
 		"check no-wait ignore-.* strict-listeners allow-new-connectors no-sharing no-history trace"},
 	{"The HTTP port", "start", "http.*"},
@@ -81,7 +89,7 @@ func flagSets(commands []*kong.Node) (sets []flagSet) {
 		names := regexp.MustCompile("^(" + strings.ReplaceAll(shared.flags, " ", "|") + ")$")
 		i := slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == shared.command })
 		for _, f := range commands[i].Flags {
-			if names.MatchString(f.Name) {
+			if names.MatchString(f.Name) && !f.Hidden {
 				set.rows = append(set.rows, flagRow(f))
 			}
 		}
@@ -96,6 +104,21 @@ func flagRow(f *kong.Flag) string {
 
 func (s flagSet) link() string {
 	return "[" + strings.ToLower(s.title[:1]) + s.title[1:] + "](#" + golden.Anchor(s.title) + ")"
+}
+
+// writeContents writes one line of links for each group of commands.
+func writeContents(page *strings.Builder, commands []*kong.Node) {
+	group := ""
+	for _, command := range commands {
+		if command.Group.Key != group {
+			group = command.Group.Key
+			fmt.Fprintf(page, "\n* %s: ", group)
+		} else {
+			page.WriteString(", ")
+		}
+		fmt.Fprintf(page, "[`%[1]s`](#%[1]s)", command.Name)
+	}
+	page.WriteString("\n")
 }
 
 func writeCommand(page *strings.Builder, command *kong.Node, sets []flagSet) {
@@ -115,7 +138,9 @@ func writeCommand(page *strings.Builder, command *kong.Node, sets []flagSet) {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", arg.Summary(), markdown(arg.Help)))
 	}
 	for _, f := range command.Flags {
-		rows = append(rows, flagRow(f))
+		if !f.Hidden {
+			rows = append(rows, flagRow(f))
+		}
 	}
 	for _, set := range sets {
 		if !slices.ContainsFunc(set.rows, func(row string) bool { return !slices.Contains(rows, row) }) {
@@ -139,14 +164,7 @@ func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
 	}
 	var page strings.Builder
 	page.WriteString(golden.CodeSpans(commandsPageHead))
-	group := ""
-	for _, command := range parser.Model.Children {
-		if command.Group.Key != group {
-			group = command.Group.Key
-			fmt.Fprintf(&page, "\n| %s | Purpose |\n|---|---|\n", group)
-		}
-		fmt.Fprintf(&page, "| [`%[1]s`](#%[1]s) | %s |\n", command.Name, command.Help)
-	}
+	writeContents(&page, parser.Model.Children)
 	page.WriteString("\nA flag shown with a value in place of a placeholder has that default.\n")
 	sets := flagSets(parser.Model.Children)
 	for _, command := range parser.Model.Children {
@@ -161,7 +179,7 @@ func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
 	for _, command := range parser.Model.Children {
 		text := golden.SectionWithLinks(page.String(), command.Name)
 		for _, f := range command.Flags {
-			if !strings.Contains(text, flagRow(f)) {
+			if !f.Hidden && !strings.Contains(text, flagRow(f)) {
 				t.Errorf("the page does not lead from %s to --%s", command.Name, f.Name)
 			}
 		}
