@@ -78,6 +78,11 @@ var (
 	redelivered = &Cause{Code: "REDELIVERED",
 		Text: "A broker or a connection failed before the message's acknowledgement was stored.",
 		Fix:  "Check for a repeat when a message has the redelivered flag."}
+	backlogCopied = &Cause{Code: "BACKLOG_COPIED",
+		Text: "A durable subscriber has changed its broker, and its subscription there had messages" +
+			" that it had already consumed elsewhere. A link that breaks can have the same effect.",
+		Fix: "Start each broker with " + anyBroker + ". Or check for a repeat when a message has the" +
+			" redelivered flag."}
 	resentAfterCrash = &Cause{Code: "RESENT",
 		Text: "A consumer got the message before it was on disk, and its producer sent it again after" +
 			" a failover.",
@@ -170,8 +175,12 @@ func (c circumstances) causeOfRepeat(a ledger.Anomaly) *Cause {
 	isMarked := a.Kind == ledger.DoubledMarked
 	switch {
 	case isMarked && !a.AfterCommit:
+		hadOutage := c.hadOutage(a.Sent, a.Time.Add(noticeTime))
+		if c.subscriberMoved && !hadOutage {
+			return backlogCopied
+		}
 		// In a network, a link can break without any client noticing.
-		if c.isNetwork || c.hadOutage(a.Sent, a.Time.Add(noticeTime)) {
+		if c.isNetwork || hadOutage {
 			return redelivered
 		}
 		return ackIgnored

@@ -29,6 +29,8 @@ func TestOnlyTheExceptionsOfTheGuaranteesAreAllowed(t *testing.T) {
 		{Durable, anomaly{Kind: ledger.Stuck}, stuck, subscriberMoved},
 		{Queue, anomaly{Kind: marked, Sent: outage, Time: later}, redelivered, redelivered},
 		{Queue, anomaly{Kind: marked, Sent: later, Time: later}, ackIgnored, redelivered},
+		{Durable, anomaly{Kind: marked, Sent: outage, Time: later}, redelivered, redelivered},
+		{Durable, anomaly{Kind: marked, Sent: later, Time: later}, ackIgnored, backlogCopied},
 		{Queue, anomaly{Kind: unmarked}, unmarkedRepeat, unmarkedRepeat},
 		{Queue, anomaly{Kind: unmarked, Resent: true}, resentAfterCrash, resentElsewhere},
 		{Durable, anomaly{Kind: unmarked}, unmarkedRepeat, subscriberMoved},
