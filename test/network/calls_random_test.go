@@ -78,14 +78,16 @@ func (c *calls) addCall() {
 	c.add("run %s", c.pick("1ms", "3ms", "20ms", "200ms"))
 }
 
-// addHandOver adds a requester whose replies another connection consumes, on any broker.
+// addHandOver adds a requester whose replies another connection consumes. That connection is on the
+// same broker or on a neighbour, because other brokers do not know a queue without a consumer.
 func (c *calls) addHandOver() (owner, reader string) {
 	owner = c.newName()
 	reader = c.newName()
-	c.add("request %s ASK.%s as %s n=3 every=%s idle", c.anyBroker(), c.anyBroker(), owner,
+	ends := strings.Split(c.pick(c.links...), "-")
+	c.add("request %s ASK.%s as %s n=3 every=%s idle", c.pick(ends...), c.anyBroker(), owner,
 		c.pick("1ms", "100ms", "1s"))
 	c.add("run %s", c.pick("100ms", "150ms", "500ms", "3s"))
-	c.add("sub %s temp-queue://ID:%s-1:1 as %s", c.anyBroker(), owner, reader)
+	c.add("sub %s temp-queue://ID:%s-1:1 as %s", c.pick(ends...), owner, reader)
 	return owner, reader
 }
 
