@@ -226,6 +226,8 @@ func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID,
 
 func (h *fakeLocal) TempBeyondTTL(network.Peer, message.Destination) {}
 
+func (*fakeLocal) ConsumerHasClosed(*message.ConsumerInfo, message.BrokerID) {}
+
 func (*fakeLocal) WithholdsTemp(message.ConsumerID, message.Destination) bool { return false }
 
 func (h *fakeLocal) Temp(_ network.Peer, info *message.DestinationInfo, _ network.User) error {

@@ -73,6 +73,10 @@ func (s *Session) onAdvisory(m *message.Message) {
 	}
 	switch c := s.advisorySubject(m).(type) {
 	case *message.ConsumerInfo:
+		if c.Destination.Kind == message.TempQueue && network.HasClosed(m) {
+			s.group.local.ConsumerHasClosed(c, s.peer.ID)
+			break
+		}
 		c = withRetainedOnly(c, m)
 		switch remote := s.remoteDemandOf(m); {
 		case s.durables.onRoutes(c, m) && !remote.Routed:

@@ -93,6 +93,8 @@ type Local interface {
 	// TempBeyondTTL says that the peer has advertised a temp destination whose owner is further away
 	// than the consumerTTL allows.
 	TempBeyondTTL(from network.Peer, name message.Destination)
+	// ConsumerHasClosed reports a peer's consumer that has closed before the peer has advertised it.
+	ConsumerHasClosed(c *message.ConsumerInfo, peer message.BrokerID)
 	// Mirror creates or removes a queue or topic because the peer has. A destination stays while it
 	// has other subscribers than that peer. If the peer removed it as inactive, it also stays while it
 	// has messages.

@@ -36,20 +36,14 @@ func (s *Session) noteRequester(id message.ConsumerID, advertised int64) {
 			d.requester.opened.earliest = longAgo
 		}
 		for _, other := range s.group.byDemand[d.Dest] {
-			// The ids may differ, because one of the two may be an implied consumer (package advisory).
-			for _, x := range other.table.OfDestination(d.Dest) {
-				if x.hasRequester() && other.peer.ID != s.peer.ID {
+			for _, x := range other.table.OfConsumer(id) {
+				if x.requester != nil && x.requester.id == id && other.peer.ID != s.peer.ID {
 					x.noteMove(d)
 					d.noteMove(x)
 				}
 			}
 		}
 	}
-}
-
-// hasRequester reports whether the subscription's requester is still open.
-func (d *demandSub) hasRequester() bool {
-	return d.requester != nil && len(d.session.table.OfConsumer(d.requester.id)) > 0
 }
 
 // noteMove records a move if the requester of x has certainly opened after that of d.
@@ -63,22 +57,23 @@ func (d *demandSub) noteMove(x *demandSub) {
 // yieldsTo reports whether the requester of d has moved to the peer of x.
 func (d *demandSub) yieldsTo(x *demandSub) bool {
 	// Comparing the times keeps subscriptions from yielding in a circle, even if a clock has jumped.
-	return x.hasRequester() && x.requester.isTrusted &&
+	return x.requester != nil && x.requester.isTrusted &&
 		x.requester.opened.latest > d.requester.opened.latest &&
 		slices.Contains(d.requester.movedTo, x.session.peer.ID)
 }
 
-// requesterHasMoved reports whether another subscription takes a reply to the same client, which
+// requesterHasMoved reports whether another subscription takes a reply to the same consumer, which
 // has connected to that subscription's peer later.
 func (d *demandSub) requesterHasMoved(c network.Candidate) bool {
-	if !d.hasRequester() {
+	old := d.requester
+	if old == nil || len(d.session.table.OfConsumer(old.id)) == 0 {
 		return false
 	}
 	if c.Underway() { // No other route takes a message that has its target.
 		return false
 	}
 	for _, s := range d.session.group.byDemand[d.Dest] {
-		for _, x := range s.table.OfDestination(d.Dest) {
+		for _, x := range s.table.OfConsumer(old.id) {
 			if d.yieldsTo(x) && x.State == demand.Active && x.decideAlone(c).Outcome == message.Deliver {
 				return true
 			}

@@ -25,8 +25,6 @@ func (d *demandSub) ttlAllows(c network.Candidate) (passes, isReturn bool) {
 	case d.requester != nil && d.requester.isTrusted && c.Replay().OwnerHasLeft:
 		// The reply has reached its requester's broker within the TTL, and now follows the requester.
 	case d.session.ttlPasses(m, d.destinationOf(m), 0):
-	case d.Dest.Kind == message.TempQueue && c.Replay().WasImplied && d.session.opts.MessageTTL != 0:
-		// An implied consumer has drawn the reply here. That must not cost it the real consumer.
 	case d.Dest.Kind == message.Queue && d.HasConsumers() && d.session.opts.MessageTTL != 0:
 		// An earlier consumer has drawn the message here. That must not cost it any other consumer.
 		return c.OriginReaches(d.session.channel)

@@ -24,6 +24,7 @@ func (p *Publisher) WhenAdvertised(peer message.BrokerID, f func()) {
 	}
 	p.rt.Soon(func() {
 		p.tellYoung()
+		p.endOpenDeferrals()
 		p.sendEnds(peer)
 		marks = p.markBacklogs(peer)
 		try()

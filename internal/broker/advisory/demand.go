@@ -107,7 +107,6 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 		p.mesh.addRoute(a)
 	}
 	p.spare(a)
-	p.uncoverFor(s)
 	to := p.audienceOf(a)
 	p.publishConsumer(to, s.Info, false, s.Properties())
 	p.durableChanged(s.Info, to.hidden)

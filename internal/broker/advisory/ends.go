@@ -11,9 +11,10 @@ import (
 
 // A write to a peer costs both brokers far more than the advisory in it. So the removal of a
 // temporary destination, which ends a request, waits for the next advisory to the same peer. That
-// is often the beginning of the next request. The end of its implied consumer waits with it.
+// is often the beginning of the next request. The advisory of a consumer that has closed
+// while it was deferred waits too.
 //
-// The end of a real consumer leaves at once, or it would draw messages away from the next consumer.
+// The end of a known consumer leaves at once, or it would draw messages away from the next one.
 // Only spared peers (neighbours.go) wait, and no advisory or broadcast passes an end.
 
 // maxEndDelay is how long an end waits for another advisory.

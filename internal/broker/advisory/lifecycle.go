@@ -26,7 +26,7 @@ func (p *Publisher) listenToLifecycle() {
 		p.destinationChanged(audience{}, d, message.AddDestination)
 	})
 	p.dests.Events.Removed.Add(func(d *dest.Destination) {
-		p.endImplied(d)
+		p.endDeferral(d)
 		to := p.mesh.tempRemoved(d)
 		to.omits = p.omitsRemoval(d)
 		to.mayWait = d.Name.IsTemp()
@@ -49,19 +49,19 @@ func (p *Publisher) listenToLifecycle() {
 	p.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
 		p.demand.addConsumer(c)
 		p.dests.NoteAdvertised(c.Info().Destination)
-		p.publishConsumer(p.coverOpened(c), c.Info(), false, c.Demand().Properties())
+		p.publishConsumer(p.deferOpened(c), c.Info(), false, c.Demand().Properties())
 		p.replayToConsumer(c)
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
 		p.subs.remove(c)
 		p.ends.forget(c.Conn().Peer.ID, c, nil)
 		p.demand.removeConsumer(c)
-		p.publishConsumer(p.coverClosed(c), c.Info(), true,
+		p.publishConsumer(p.deferClosed(c), c.Info(), true,
 			network.RemoteDemand{Since: c.Demand().Since}.Properties())
 	})
 	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {
-		d, _ := p.impliedFor(c)
-		p.uncover(d) // The peers would take the change for a new consumer, and never hear of its end.
+		d, _ := p.deferralOf(c.Info().Destination)
+		p.endDeferral(d) // An untold peer would take the change for a new consumer.
 		p.DemandChanged(c.Info(), c.Demand())
 	})
 }

@@ -19,7 +19,7 @@ import (
 // Either list has furtherPeers if the sender has any peer that the list does not name.
 //
 // A wrong list affects only the sender's own side of the network; see HasOnlyNeighbours and
-// forwardsRepliesToAll. So the command needs no trusted link.
+// isInFullMesh. So the command needs no trusted link.
 
 const (
 	// hearsCommand has a sorted JSON list of broker ids.
@@ -86,7 +86,7 @@ func (p *Publisher) listenToNeighbours() {
 
 // countActiveMQ records that a bridge to or from ActiveMQ has started (1) or ended (-1).
 func (p *Publisher) countActiveMQ(by int) {
-	p.uncoverAll()
+	p.endDeferrals()
 	p.neighbours.toActiveMQ += by
 	p.renewHears()
 }
@@ -189,7 +189,7 @@ func (p *Publisher) onHears(l *channels.Link, body string) (valid bool) {
 
 // reviewSpared is called when a link with a peer has opened, has closed or has brought a list.
 func (p *Publisher) reviewSpared(peer message.BrokerID) {
-	p.uncoverAll()
+	p.endDeferrals()
 	n := &p.neighbours
 	before := n.spared[peer]
 	delete(n.spared, peer)

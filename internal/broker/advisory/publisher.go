@@ -8,8 +8,8 @@
 //
 // A new subscriber first gets advisories for everything that exists, in one event on the loop. A
 // hub leaves out some for its spokes (hub.go), and no broker repeats what two directly linked peers
-// tell each other (mesh.go) or what a peer would ignore (repeats.go). In a full mesh, a temporary
-// queue implies its owner's consumer (implied.go).
+// tell each other (mesh.go) or what a peer would ignore (repeats.go). In a full mesh, a peer hears
+// of the consumer of a new temporary queue only when it needs to (deferred.go).
 package advisory
 
 import (
@@ -73,7 +73,7 @@ type Publisher struct {
 	neighbours neighbours
 	repeats    repeats
 	ends       ends
-	implied    map[*dest.Destination]*impliedConsumer
+	deferrals  deferrals
 
 	lastWithCreator struct{ plain, named *message.Message } // see withCreator
 }
@@ -84,9 +84,9 @@ func New(d Deps, c Config) *Publisher {
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
 		subs: newSubscribers(), demand: newDemand(), mesh: newMesh(),
 		neighbours: newNeighbours(), repeats: newRepeats(),
-		ends:    ends{byPeer: map[message.BrokerID][]end{}},
-		implied: map[*dest.Destination]*impliedConsumer{},
-		role:    spokeRole{waiting: map[string]pendingSync{}},
+		ends:      ends{byPeer: map[message.BrokerID][]end{}},
+		deferrals: newDeferrals(),
+		role:      spokeRole{waiting: map[string]pendingSync{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
 			apart: map[memberKey]bool{}}}}
@@ -101,7 +101,7 @@ func (p *Publisher) Listen() {
 	p.listenAsHub()
 	p.listenToMesh()
 	p.listenToNeighbours()
-	p.listenToImplied()
+	p.listenToDeferrals()
 }
 
 // active reports whether anybody could receive an advisory. It is cheap enough to call before the

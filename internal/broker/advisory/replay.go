@@ -102,7 +102,7 @@ func isAboutTemps(topic message.Destination) bool {
 // replay emits at least those advisories about existing objects that a reader receives.
 func (p *Publisher) replay(emit emitter, r reader) {
 	if r.hopwire {
-		p.uncoverAll() // The replay has the real consumers, so the peer must hear of their ends.
+		p.endDeferrals() // The replay has all consumers, so the peer must hear of their ends.
 	}
 	emit = p.withoutHidden(r.peer, emit)
 	if s := p.hub.spokes[r.peer]; s != nil && s.filtered {

@@ -42,8 +42,8 @@ type Ownership struct {
 	CreatedBySend bool
 	// OwnerHasLeft is set once a connection of the owner to this broker has ended.
 	OwnerHasLeft bool
-	// WasImplied is set once peers have been told of a consumer that the owner may never open.
-	WasImplied bool
+	// HasReportedReplies is set once a stand-in has told the owner's broker that a reply waits here.
+	HasReportedReplies bool
 	// awaitedUntil is the end of the last FailoverTime; monotonic.
 	awaitedUntil time.Duration
 	// Generation is the value of Registry.TempGeneration when the destination or its latest consumer

@@ -50,6 +50,19 @@ const RetainedOnlyProperty = "hopwireRetainedOnly"
 // InactiveProperty marks the advisory of a destination that gcInactiveDestinations has removed.
 const InactiveProperty = "hopwireInactive"
 
+const closedProperty = "hopwireClosed"
+
+// ClosedProperty says in the advisory of a consumer that the consumer has already closed.
+func ClosedProperty() message.Property {
+	return message.Property{Name: closedProperty, Value: true}
+}
+
+// HasClosed reports whether an advisory has the ClosedProperty.
+func HasClosed(advisory *message.Message) bool {
+	value, _ := advisory.Property(closedProperty)
+	return value == true
+}
+
 const ageProperty = "hopwireAge"
 
 // AgeProperty says in the advisory of a route that the sender has had the route for some time.

@@ -119,6 +119,7 @@ func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 		{fmt.Sprint(BucketOf("group")), "197"},
 		{RetainedOnlyProperty, "hopwireRetainedOnly"},
 		{InactiveProperty, "hopwireInactive"},
+		{ClosedProperty().Name, "hopwireClosed"},
 		{fmt.Sprintf("%s %[2]T %[2]d", AgeProperty(0).Name, AgeProperty(time.Second).Value),
 			"hopwireAge int64 1000"},
 	} {

@@ -269,7 +269,4 @@ type Replay struct {
 	// OwnerHasLeft is not an option of the policy. It says that the message is for a temporary
 	// destination whose owner has had a connection to this broker that has ended.
 	OwnerHasLeft bool
-	// WasImplied is not an option of the policy. It says that the message is for a temporary queue
-	// whose replies peers have sent to this broker whether or not it had a consumer.
-	WasImplied bool
 }

@@ -314,7 +314,6 @@ func (k *candidate) Replay() network.Replay {
 	r.WhenNoConsumers = r.WhenNoConsumers || k.kind == onIdleReport || k.followsOwner
 	r.Awaited = k.awaited
 	r.OwnerHasLeft = k.dest.Temp.OwnerHasLeft
-	r.WasImplied = k.dest.Temp.WasImplied
 	return r
 }
 

@@ -163,6 +163,11 @@ func (p *Peering) TempBeyondTTL(from network.Peer, name message.Destination) {
 	p.temps.OnDistantOwner(from.ID, name)
 }
 
+// ConsumerHasClosed implements bridge.Local.
+func (p *Peering) ConsumerHasClosed(c *message.ConsumerInfo, peer message.BrokerID) {
+	p.advisories.ConsumerHasClosed(c, peer)
+}
+
 // RemoteTemp implements ingress.Peering.
 func (h Hooks) RemoteTemp(name message.Destination, peer network.Peer) *dest.Destination {
 	return h.p.temps.StandIn(name, peer)

@@ -33,6 +33,9 @@ func (n *subscription) forward(x network.Delivery) {
 	if x.Message.Data != nil && !x.Message.Destination.IsAdvisory() { // an advisory in a queue
 		x.Message = n.p.advisories.ScreenForBridge(n.sub, x.Message)
 	}
+	if x.Message.ReplyTo.IsTemp() {
+		n.p.advisories.RequestLeaves(x.Message.ReplyTo, n.sub.Peer)
+	}
 	if len(n.delayed) > 0 || x.Message.ReplyTo.IsTemp() && n.awaitBarrier(x.Message.ReplyTo) {
 		n.delayed = append(n.delayed, x)
 		return
