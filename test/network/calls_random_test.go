@@ -86,6 +86,9 @@ func (c *calls) addHandOver() (owner, reader string) {
 	ends := strings.Split(c.pick(c.links...), "-")
 	c.add("request %s ASK.%s as %s n=3 every=%s idle", c.pick(ends...), c.anyBroker(), owner,
 		c.pick("1ms", "100ms", "1s"))
+	if c.settings != "" { // With roamingClients, the queue follows a login that asks all brokers.
+		c.add("run 300ms")
+	}
 	c.add("run %s", c.pick("100ms", "150ms", "500ms", "3s"))
 	c.add("sub %s temp-queue://ID:%s-1:1 as %s", c.pick(ends...), owner, reader)
 	return owner, reader
