@@ -168,6 +168,9 @@ func (b *Broker) hasMoreToForward() bool {
 	if now-e.settled >= failoverTime {
 		return b.Forwarding(now - failoverTime)
 	}
+	if b.advisories.AwaitsDeferred() {
+		return true
+	}
 	if len(e.fed) > 0 && now-e.lastArrival < arrivalTime {
 		return true
 	}

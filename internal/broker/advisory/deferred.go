@@ -43,6 +43,10 @@ type deferrals struct {
 	byQueue map[*dest.Destination]*deferral
 	// repliers has, for each connection, the peers that have sent a repliesCommand for its queues.
 	repliers map[*conn.Conn][]message.BrokerID
+	// answeredBy is when this broker's last repliesCommand has had its effect; monotonic.
+	answeredBy time.Duration
+	// closed counts the consumers of ConsumerHasClosed.
+	closed int64
 }
 
 // deferral belongs to a new temporary queue.
@@ -71,6 +75,9 @@ func (p *Publisher) beginDeferral(d *dest.Destination) {
 	if d.Name.Kind != message.TempQueue || !p.active() || !p.isInFullMesh() {
 		return
 	}
+	if d.Temp.Owner.Info.FailoverReconnect {
+		return // A peer may still send the replies to the owner's last broker, and report none.
+	}
 	peers := slices.Sorted(maps.Keys(p.neighbours.spared))
 	p.deferrals.byQueue[d] = &deferral{
 		untold: without(peers, p.deferrals.repliers[d.Temp.Owner]),
@@ -78,17 +85,24 @@ func (p *Publisher) beginDeferral(d *dest.Destination) {
 	}
 }
 
-// isInFullMesh reports whether all other brokers of the network are spared peers. A broker beyond
-// the peers would have no stand-in, and could not send a repliesCommand.
+// isInFullMesh reports whether all other brokers of the network are spared peers that spare this
+// broker too. No other broker would send a repliesCommand.
 func (p *Publisher) isInFullMesh() bool {
 	n := &p.neighbours
 	if len(n.spared) == 0 || n.toActiveMQ > 0 || p.channels.SummarizesRoutes() {
 		return false
 	}
 	isFurther := func(id message.BrokerID) bool { return !n.isSpared(id) }
-	return !slices.ContainsFunc(p.channels.All(), func(l *channels.Link) bool {
-		return isFurther(l.Peer) || slices.ContainsFunc(n.received[l], isFurther)
-	})
+	forwards := func(l *channels.Link) bool { return l.Forwards }
+	for _, l := range p.channels.All() {
+		if isFurther(l.Peer) || slices.ContainsFunc(n.received[l], isFurther) {
+			return false
+		}
+		if (l.Forwards && !ignoresRepeats(l)) || !slices.ContainsFunc(p.channels.To(l.Peer), forwards) {
+			return false
+		}
+	}
+	return true
 }
 
 // deferralOf returns the deferral of a destination, or nil.
@@ -205,8 +219,12 @@ func (p *Publisher) reportReplies(d *dest.Destination) {
 		return
 	}
 	t.HasReportedReplies = true
+	p.deferrals.answeredBy = p.rt.Mono() + maxDeferral
 	p.channels.To(t.Peer)[0].Send(repliesCommand, d.Name.Name)
 }
+
+// AwaitsDeferred reports whether a reply may still be waiting here for a deferred advisory.
+func (p *Publisher) AwaitsDeferred() bool { return p.rt.Mono() < p.deferrals.answeredBy }
 
 // onReplies needs no trusted link, because it only sends early what the peer would get anyway.
 func (p *Publisher) onReplies(l *channels.Link, name string) (valid bool) {
@@ -228,10 +246,12 @@ func (p *Publisher) ConsumerHasClosed(info *message.ConsumerInfo, peer message.B
 	if d == nil || d.Temp.Peer != peer || !p.active() {
 		return
 	}
-	seen := *info
-	seen.NetworkSubscription = true
-	seen.BrokerPath = []message.BrokerID{peer}
+	// The consumer's own id may be in use here, if its client has failed over to this broker.
+	p.deferrals.closed++
+	id := message.ConsumerID{Connection: p.rt.ConnectionID() + "<closed", Value: p.deferrals.closed}
+	seen := &message.ConsumerInfo{ID: id, Destination: d.Name, NetworkSubscription: true,
+		BrokerPath: []message.BrokerID{peer}, NetworkConsumerPath: []message.ConsumerID{info.ID}}
 	clients := audience{omits: func(id message.BrokerID) bool { return id != "" }}
-	p.publishConsumer(clients, &seen, false, nil)
-	p.publishConsumer(clients, &seen, true, nil)
+	p.publishConsumer(clients, seen, false, nil)
+	p.publishConsumer(clients, seen, true, nil)
 }
