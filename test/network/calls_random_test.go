@@ -89,7 +89,7 @@ func (c *calls) addHandOver() (owner, reader string) {
 	if c.settings != "" { // With roamingClients, the queue follows a login that asks all brokers.
 		c.add("run 300ms")
 	}
-	c.add("run %s", c.pick("100ms", "150ms", "500ms", "3s"))
+	c.add("run %s", c.pick("100ms", "150ms", "500ms", "5s", "3m"))
 	c.add("sub %s temp-queue://ID:%s-1:1 as %s", c.pick(ends...), owner, reader)
 	return owner, reader
 }

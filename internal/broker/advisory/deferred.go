@@ -194,13 +194,7 @@ func (p *Publisher) endDeferralsIf(ends func(*deferral) bool) {
 	}
 }
 
-// RequestLeaves is called before a message with a temporary JMSReplyTo is forwarded to a peer.
-func (p *Publisher) RequestLeaves(replyTo message.Destination, peer message.BrokerID) {
-	if _, x := p.deferralOf(replyTo); x != nil {
-		p.tellDeferred(x, peer)
-	}
-}
-
+// tellDeferred ends a deferral for one peer.
 func (p *Publisher) tellDeferred(x *deferral, peer message.BrokerID) {
 	if x.isUntold(peer) {
 		peers := []message.BrokerID{peer}

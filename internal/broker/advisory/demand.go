@@ -109,6 +109,7 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	p.spare(a)
 	to := p.audienceOf(a)
 	p.publishConsumer(to, s.Info, false, s.Properties())
+	p.endPlaceholderOf(s.Info)
 	p.durableChanged(s.Info, to.hidden)
 }
 

@@ -27,11 +27,13 @@ func (p *Publisher) listenToLifecycle() {
 	})
 	p.dests.Events.Removed.Add(func(d *dest.Destination) {
 		p.endDeferral(d)
+		p.endPlaceholder(d)
 		to := p.mesh.tempRemoved(d)
 		to.omits = p.omitsRemoval(d)
 		to.mayWait = d.Name.IsTemp()
 		p.destinationChanged(to, d, message.RemoveDestination)
 	})
+	p.dests.Events.OwnerLeaving.Add(p.endPlaceholder)
 	p.dests.Events.Unsubscribed.Add(p.unsubscribed)
 
 	p.ingress.Events.ProducerOpened.Add(func(x *ingress.Producer) {
@@ -50,6 +52,7 @@ func (p *Publisher) listenToLifecycle() {
 		p.demand.addConsumer(c)
 		p.dests.NoteAdvertised(c.Info().Destination)
 		p.publishConsumer(p.deferOpened(c), c.Info(), false, c.Demand().Properties())
+		p.endPlaceholderOf(c.Info())
 		p.replayToConsumer(c)
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {

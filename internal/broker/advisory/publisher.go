@@ -75,6 +75,8 @@ type Publisher struct {
 	ends       ends
 	deferrals  deferrals
 
+	placeholders map[*dest.Destination]*message.ConsumerInfo
+
 	lastWithCreator struct{ plain, named *message.Message } // see withCreator
 }
 
@@ -84,9 +86,10 @@ func New(d Deps, c Config) *Publisher {
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
 		subs: newSubscribers(), demand: newDemand(), mesh: newMesh(),
 		neighbours: newNeighbours(), repeats: newRepeats(),
-		ends:      ends{byPeer: map[message.BrokerID][]end{}},
-		deferrals: newDeferrals(),
-		role:      spokeRole{waiting: map[string]pendingSync{}},
+		ends:         ends{byPeer: map[message.BrokerID][]end{}},
+		deferrals:    newDeferrals(),
+		placeholders: map[*dest.Destination]*message.ConsumerInfo{},
+		role:         spokeRole{waiting: map[string]pendingSync{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
 			apart: map[memberKey]bool{}}}}

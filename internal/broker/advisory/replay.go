@@ -122,6 +122,9 @@ func (p *Publisher) replay(emit emitter, r reader) {
 	default:
 		p.emitExistingTo(emit, r)
 	}
+	if r.hopwire {
+		p.emitPlaceholders(emit)
+	}
 	if r.hopwire && slices.ContainsFunc(r.topics, mayAdvertiseDurables) {
 		p.emitOffline(emit, func(s *dest.Durable) bool {
 			return (!r.oneHop || !p.withholdsSubscriptions()) &&

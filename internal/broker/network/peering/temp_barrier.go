@@ -34,7 +34,7 @@ func (n *subscription) forward(x network.Delivery) {
 		x.Message = n.p.advisories.ScreenForBridge(n.sub, x.Message)
 	}
 	if x.Message.ReplyTo.IsTemp() {
-		n.p.advisories.RequestLeaves(x.Message.ReplyTo, n.sub.Peer)
+		n.p.advisories.RequestLeaves(x.Message.ReplyTo, n.sub)
 	}
 	if len(n.delayed) > 0 || x.Message.ReplyTo.IsTemp() && n.awaitBarrier(x.Message.ReplyTo) {
 		n.delayed = append(n.delayed, x)
