@@ -21,6 +21,8 @@ type advertised struct {
 	nextHop  message.BrokerID      // set for a route that may be hidden; see mesh.go
 
 	untold []message.BrokerID // the peers that have had no advisory of it; see repeats.go
+	// isForPlaceholder means that ActiveMQ has had no advisory of it; see placeholder.go.
+	isForPlaceholder bool
 }
 
 func compareAdvertised(a, b *advertised) int { return cmp.Compare(a.number, b.number) }
@@ -100,6 +102,7 @@ func (p *Publisher) withholdsSubscriptions() bool { return p.channels.HasManyLin
 func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	x := &p.demand
 	a := x.add(&x.subs, s.Info.Destination, &advertised{sub: s, withheld: p.withholdsSubscriptions()})
+	a.isForPlaceholder = s.Selectors == onlyPlaceholder
 	x.bySub[s.Info.ID] = a
 	p.dests.NoteAdvertised(s.Info.Destination)
 	p.routeChanged(s.Info, s.RemoteDemand)
@@ -148,6 +151,7 @@ func (p *Publisher) DemandChanged(info *message.ConsumerInfo, demand network.Rem
 	if a == nil {
 		p.noteUntoldDurable(info, nil)
 	}
+	p.reviewPlaceholder(a, demand)
 	to := p.audienceOf(a)
 	to.hopwireOnly = true
 	to.visible = p.visibilityOf(info)

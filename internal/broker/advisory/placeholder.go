@@ -17,9 +17,14 @@ import (
 // So a request that leaves before its reply queue has a consumer is preceded by the advisory of a
 // placeholder. That is a consumer whose selector matches nothing. Its route creates the stand-ins,
 // and the replies wait in them. The placeholder ends when a real consumer opens.
+//
+// ActiveMQ's bridges ignore selectors, and would forward the replies to a broker that has no
+// consumer. So ActiveMQ hears of no subscription that stands only for a placeholder.
 
 // placeholderSelector is never true. hopwire explain shows it for a reply that waits.
 const placeholderSelector = "'the requester has no consumer yet' = ''"
+
+var onlyPlaceholder = network.JoinSelectors([]string{placeholderSelector})
 
 // placeholderSession is the session in the id of a placeholder. Clients use -1 and above.
 const placeholderSession = -2
@@ -52,6 +57,25 @@ func (p *Publisher) publishPlaceholder(info *message.ConsumerInfo, closed bool) 
 		consumerData(info, closed), p.consumerProperties(info))
 }
 
+// standsForPlaceholder reports whether a consumer is a subscription that has only a placeholder.
+func (p *Publisher) standsForPlaceholder(info *message.ConsumerInfo) bool {
+	a := p.demand.bySub[info.ID]
+	return a != nil && a.isForPlaceholder
+}
+
+// reviewPlaceholder is called when a subscription's demand has changed. If a real consumer has
+// joined a placeholder, ActiveMQ must now hear of the subscription. a may be nil.
+func (p *Publisher) reviewPlaceholder(a *advertised, demand network.RemoteDemand) {
+	if a == nil || !a.isForPlaceholder || demand.Selectors == onlyPlaceholder {
+		return
+	}
+	a.isForPlaceholder = false
+	isNoActiveMQ := func(peer message.BrokerID) bool { return peer == "" || p.channels.Has(peer) }
+	info := a.sub.Info
+	p.publishTo(audience{omits: isNoActiveMQ}, consumerTopic(info.Destination), info,
+		p.consumerProperties(info))
+}
+
 // endPlaceholder is called after the advisory of a destination's real consumer, and before the
 // destination loses its owner or is removed.
 func (p *Publisher) endPlaceholder(d *dest.Destination) {
@@ -63,7 +87,7 @@ func (p *Publisher) endPlaceholder(d *dest.Destination) {
 
 // endPlaceholderOf is endPlaceholder for the destination of a consumer or a subscription.
 func (p *Publisher) endPlaceholderOf(info *message.ConsumerInfo) {
-	if info.Destination.Kind == message.TempQueue && len(p.placeholders) > 0 {
+	if info.Destination.Kind == message.TempQueue && !info.Browser && len(p.placeholders) > 0 {
 		p.endPlaceholder(p.dests.Find(info.Destination))
 	}
 }

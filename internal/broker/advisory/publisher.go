@@ -292,11 +292,14 @@ func (p *Publisher) forwardToComposite(name string, data message.Command,
 // forActiveMQ removes from a consumer advisory the queues that would break an ActiveMQ bridge, and
 // returns nil if none is left. ActiveMQ cannot create a virtual topic's queue whose topic name is
 // empty (AMQ-9685). Its bridge fails on such a consumer after every reconnect, and so forwards
-// nothing.
+// nothing. It also returns nil for a subscription that stands only for a placeholder.
 func (p *Publisher) forActiveMQ(m *message.Message) *message.Message {
 	info, ok := m.Data.(*message.ConsumerInfo)
 	if !ok || !network.IsDemandAdvisory(m.Destination) {
 		return m
+	}
+	if p.standsForPlaceholder(info) {
+		return nil
 	}
 	members, unsafe := info.Destination.Split(), p.dests.Virtual().LacksTopicName
 	if !slices.ContainsFunc(members, unsafe) {
