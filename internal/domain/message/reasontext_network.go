@@ -148,7 +148,8 @@ var bridgeReasons = []ReasonText{
 		"The announcement was malformed, was not sent to the group, had a scheme other than `tcp` or" +
 			" `nio`, or exceeded the limit on discovered peers."},
 	{Followed, "a durable subscription moved to the broker of its subscriber", "",
-		"The empty subscription here is deleted after the handover. The counter counts subscriptions."},
+		"The empty subscription here is deleted after the handover. The counter counts subscriptions," +
+			" and the surplus copies of their messages."},
 	{RuleMissing, "a broker lacks a virtual destination that its peers have",
 		"give every broker the same destinationInterceptors",
 		"What its own producers send is not copied or forwarded. See" +
