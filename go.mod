@@ -12,7 +12,7 @@ godebug x509negativeserial=1
 ignore ./console
 
 require (
-	github.com/Azure/go-amqp v1.7.0
+	github.com/Azure/go-amqp v1.8.0
 	github.com/DeRuina/timberjack v1.4.11
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/Microsoft/go-winio v0.6.4
