@@ -138,7 +138,7 @@ helm() {
   if command -v micromamba >/dev/null; then
     micromamba create -q -y -p "$cache/helm" -c conda-forge --override-channels kubernetes-helm </dev/null
   else
-    GOBIN=$cache/helm/bin go install helm.sh/helm/v4/cmd/helm@v4.2.0
+    GOBIN=$cache/helm/bin go install helm.sh/helm/v4/cmd/helm@v4.3.3
   fi
 }
 
