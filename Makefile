@@ -181,10 +181,9 @@ generated = ./test/network ./test/routing
 sim:
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... $(generated)
 
-# The full ranges of all generators, for a release.
+# All generators, at the seeds of this release. scripts/searches.sh explains FIRST and PERCENT.
 searches:
-	HOPWIRE_SEEDS=100000 go test -count 1 -timeout 0 ./internal/sim
-	HOPWIRE_SEEDS=20000 go test -count 1 -timeout 0 ./internal/sim/compare $(generated)
+	@FIRST='$(FIRST)' PERCENT='$(PERCENT)' scripts/searches.sh
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings
@@ -234,13 +233,13 @@ soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:
 	HOPWIRE_BUSY=1 go test -count 1 -timeout 0 ./...
 	@$(call marked,$(idlemark),$(tested),-count 1 -p 1 -timeout 0)
+	$(MAKE) searches PERCENT=$(or $(PERCENT),1000)
 
 # The longest packages come first. test/devices waits ten minutes for a default timeout.
 soaked    = $(call first,./test/interop ./test/devices ./test/failover,$(tested))
 soakflags = -count 1 -timeout 2h $(FLAGS)
 
-# Some tests of the simulation take the value of HOPWIRE_SOAK as their number of seeds.
-soak-short: export HOPWIRE_SOAK = 100
+soak-short: export HOPWIRE_SOAK = 1
 soak-short: export HOPWIRE_SOAK_SHORT = 1
 soak-short: export HOPWIRE_SOAK_TIME = $(or $(TIME),1m)
 soak-short: export HOPWIRE_PGO = off

@@ -21,7 +21,8 @@ jobs:
         with:
           fetch-depth: 0 # test/upgrade builds the last release from its commit
       - uses: ./.github/actions/setup
-      - run: make deps ${{ matrix.target }}
+      # The searches of the soak play new seeds each night, and as many as the time limit allows.
+      - run: make deps ${{ matrix.target }} FIRST=${{ github.run_number }}500001 PERCENT=400
       - if: failure() && matrix.target == 'fuzz'
         uses: actions/upload-artifact@v4
         with:

@@ -21,7 +21,7 @@ jobs:
       - run: make deps soak-short
   searches:
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6

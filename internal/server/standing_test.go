@@ -27,11 +27,12 @@ var CheckSyntax func(args []string) error
 func TestAStandingFaultIsOneFindingThatNamesIt(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	var first, last int
-	if _, err := fmt.Sscanf(*standingSeeds, "%d-%d", &first, &last); err != nil {
+	var usual need.Seeds
+	if _, err := fmt.Sscanf(*standingSeeds, "%d-%d", &usual.From, &usual.To); err != nil {
 		t.Fatalf("-standing takes a range such as 1-2000: %v", err)
 	}
-	for seed := first; seed <= last; seed++ {
+	first, last := usual.Range(t)
+	for seed := int(first); seed <= int(last); seed++ {
 		fault := standingFaults[seed%len(standingFaults)]
 		t.Run(fmt.Sprint(seed, " ", fault.name), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newStandingRun(t, seed).run(fault) })

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
+	"hopwire/test/kit/need"
 )
 
 // durableWorld is a broker that crashes, with durable subscribers that come and go.
@@ -197,11 +198,12 @@ func (l *durableWorld) check(t *testing.T, seed uint64) {
 }
 
 func TestDurableSubscribersGetEverythingWhateverCrashes(t *testing.T) {
-	seeds := uint64(300)
+	usual := need.Seeds{From: 1, To: 300, OneIn: 5}
 	if testing.Short() {
-		seeds = 30
+		usual.To = 30
 	}
-	for seed := uint64(1); seed <= seeds && !t.Failed(); seed++ {
+	from, to := usual.Range(t)
+	for seed := from; seed <= to && !t.Failed(); seed++ {
 		l := newDurableWorld(seed)
 		l.play()
 		l.check(t, seed)

@@ -98,8 +98,8 @@ func stay(n *Node, c *Client, come func(*Node) bool, then func()) {
 }
 
 func TestAResentMessageIsConsumedOnce(t *testing.T) {
-	seeds := min(seedsOf(t), 20_000)
-	sweep(1, seeds, func(seed uint64) {
+	first, count := seedsOf(t)
+	sweep(first, count, func(seed uint64) {
 		if found := playFailover(seed, nil); len(found) > 0 {
 			t.Errorf("seed %d: %s", seed, found[0])
 		}

@@ -81,7 +81,8 @@ func playFull(seed uint64, fault *PlantedFault) (found []string) {
 
 func TestAFullDiskLosesAndDuplicatesNothing(t *testing.T) {
 	need.Slow(t)
-	sweep(1, min(seedsOf(t), 20_000), func(seed uint64) {
+	first, count := seedsOf(t)
+	sweep(first, count, func(seed uint64) {
 		if found := playFull(seed, nil); len(found) > 0 {
 			t.Errorf("seed %d: %s", seed, found[0])
 		}

@@ -1,8 +1,6 @@
 package sim_test
 
 import (
-	"fmt"
-	"os"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -22,27 +20,17 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// seeds returns the seeds to play. HOPWIRE_SEEDS=n selects the first n, and HOPWIRE_SEEDS=a-b a
-// range.
+// seeds returns the seeds to play. HOPWIRE_SEEDS selects others.
 func seeds(t *testing.T) (first, count uint64) {
-	switch text := os.Getenv("HOPWIRE_SEEDS"); {
-	case text != "":
-		if !strings.Contains(text, "-") {
-			text = "1-" + text
-		}
-		var last uint64
-		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil || last < first {
-			t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
-		}
-		return first, last - first + 1
-	case need.ShortSoak():
-		return 1001, 1000 // the seeds after those of CI
+	usual := need.Seeds{From: 1, To: 1000}
+	switch {
 	case need.Soaks():
-		return 1, 100_000
+		usual = need.Seeds{From: 1001, To: 2000} // the seeds after those of CI
 	case sim.Few():
-		return 1, 100
+		usual.To = 100
 	}
-	return 1, 1000
+	first, last := usual.Range(t)
+	return first, last - first + 1
 }
 
 func TestGuaranteesHoldForEverySeed(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/domain/message"
+	"hopwire/test/kit/need"
 )
 
 var colors = []string{"red", "green", "blue", "grey"}
@@ -122,11 +123,12 @@ func (s *selecting) send() map[string]int64 {
 }
 
 func TestSelectorsHoldOverAnyDistance(t *testing.T) {
-	seeds := uint64(400)
+	usual := need.Seeds{From: 1, To: 400, OneIn: 5}
 	if testing.Short() {
-		seeds = 30
+		usual.To = 30
 	}
-	for seed := uint64(1); seed <= seeds; seed++ {
+	from, to := usual.Range(t)
+	for seed := from; seed <= to; seed++ {
 		s := newSelecting(seed)
 		s.churn()
 		stays := s.send()

@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"os"
 	"runtime"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,19 +11,14 @@ import (
 	"hopwire/test/kit/need"
 )
 
-// seedsOf returns the number of seeds to play: n with HOPWIRE_SOAK=n, and few in short tests.
-func seedsOf(t *testing.T) uint64 {
-	if s := os.Getenv("HOPWIRE_SOAK"); s != "" {
-		n, err := strconv.ParseUint(s, 10, 64)
-		if err != nil || n < 2 {
-			return 100_000
-		}
-		return n
-	}
+// seedsOf returns the seeds of a sweep: few in short tests, or a fifth of HOPWIRE_SEEDS.
+func seedsOf(t *testing.T) (first, count uint64) {
+	usual := need.Seeds{From: 1, To: 500, OneIn: 5}
 	if Few() {
-		return 100
+		usual.To = 100
 	}
-	return 500
+	first, last := usual.Range(t)
+	return first, last - first + 1
 }
 
 // sweep calls f for the seeds from first on, on all processors.

@@ -98,7 +98,8 @@ func diskFault(w *World, n *Node, what int) {
 func TestTheTempStoreLosesAndDuplicatesNothing(t *testing.T) {
 	need.Slow(t)
 	var used atomic.Int64
-	sweep(1, min(seedsOf(t), 20_000), func(seed uint64) {
+	first, count := seedsOf(t)
+	sweep(first, count, func(seed uint64) {
 		found, spilled := playTempStore(seed)
 		if len(found) > 0 {
 			t.Errorf("seed %d: %s", seed, found[0])

@@ -57,6 +57,7 @@ func TestDurableSubscribersGetEachMessageOnceWhateverIsCutOrKilled(t *testing.T)
 	for seed := from; seed <= to; seed++ {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var s story
+		s.add("# seed %d", seed)
 		s.add("broker a; broker b; broker c; broker d")
 		links := []string{"ab", "bc", "cd", "da", "ac"}[:3+r.IntN(3)] // a line, a ring, a mesh
 		for _, l := range links {
@@ -145,7 +146,7 @@ func TestASubscriberThatIsFollowedLosesNothing(t *testing.T) {
 		got, err := script.New(script.Options{}).Play(s.String())
 		if err != nil || !strings.Contains(got, fmt.Sprint(rounds*each, " different")) ||
 			!strings.Contains(got, "networkDurables: a=0 ") {
-			t.Fatalf("%s----\n%s%v", &s, got, err)
+			t.Fatalf("seed %d:\n%s----\n%s%v", seed, &s, got, err)
 		}
 	}
 }

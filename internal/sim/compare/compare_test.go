@@ -41,27 +41,17 @@ func features(t *testing.T) []Feature {
 	return chosen
 }
 
-// seeds returns the seeds to play. HOPWIRE_SEEDS=n selects the first n, and HOPWIRE_SEEDS=a-b a
-// range.
+// seeds returns the seeds to play. HOPWIRE_SEEDS selects others.
 func seeds(t *testing.T) (first, count uint64) {
-	switch text := os.Getenv("HOPWIRE_SEEDS"); {
-	case text != "":
-		if !strings.Contains(text, "-") {
-			text = "1-" + text
-		}
-		var last uint64
-		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil || last < first {
-			t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
-		}
-		return first, last - first + 1
-	case need.ShortSoak():
-		return 501, 2000 // the seeds after those of CI
+	usual := need.Seeds{From: 1, To: 500}
+	switch {
 	case need.Soaks():
-		return 1, 20_000
+		usual = need.Seeds{From: 501, To: 2500} // the seeds after those of CI
 	case testing.Short() || need.Quick():
-		return 1, 100
+		usual.To = 100
 	}
-	return 1, 500
+	first, last := usual.Range(t)
+	return first, last - first + 1
 }
 
 func TestANetworkDoesWhatOneBrokerDoes(t *testing.T) {
