@@ -40,9 +40,11 @@ soakmark = need.(Soak|Soaks|SoakTime|Reference)[(]
 # The signs of a test that race skips, shortens or allows more time.
 unraced  = (need.Long|testing.Short|wait.CPULimit)[(]|^//go:build .*race
 
-# A higher GOGC saves the compiler and the linker a tenth of their time. Only CI records the time of
-# each package, because -exec switches Go's test cache off.
-gotest = HOPWIRE_STEP=$@ go test -toolexec 'env GOGC=400' \
+# A higher GOGC saves the compiler and the linker a tenth of their time. CI has the memory to save
+# another fifth.
+toolgc = $(if $(CI),GOGC=off GOMEMLIMIT=2GiB,GOGC=400)
+# Only CI records the time of each package, because -exec switches Go's test cache off.
+gotest = HOPWIRE_STEP=$@ go test -toolexec 'env $(toolgc)' \
 	$(if $(HOPWIRE_TIMES),-exec "'$(CURDIR)/scripts/run-test.sh'")
 # Many tests wait, so two packages run on each core; in CI the other steps fill the cores. A random
 # order switches the cache off too.
@@ -65,10 +67,10 @@ pgo = cmd/hopwire/release.pgo
 ldflags = -ldflags "-w -X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)"
 
 build:
-	GOGC=400 go build -o bin/ $(ldflags) ./cmd/...
+	$(toolgc) go build -o bin/ $(ldflags) ./cmd/...
 
 install:
-	GOGC=400 go install $(ldflags) ./cmd/hopwire
+	$(toolgc) go install $(ldflags) ./cmd/hopwire
 
 help:
 	@echo 'make build      the binary, into bin/; make install puts it into ~/go/bin'
@@ -126,16 +128,17 @@ race:
 	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags pebblegozstd \
 		$(assertions) -short -shuffle on -timeout 30m $(raced)
 
-# This is test-slow without the tests that race has run in full.
+# This is test-slow without the tests that race has run in full. Of the SQL store's tests, race
+# leaves out only those on MySQL.
 test-unraced:
-	@$(call marked,$(unraced),$(filter $(raced),$(slow)),$(slowflags))
+	@$(call marked,$(unraced),$(filter $(raced),$(slow)),$(slowflags) -skip '/^postgresql$$',-users)
 	@$(gotest) $(slowflags) $(filter-out $(raced),$(slow))
 	@$(slowmarked)
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
 	go -C tools/actionlint tool actionlint
-	go vet ./...
+	$(toolgc) go vet ./...
 	$(cache)/bin/golangci-lint run ./...
 	@# The files for other systems, with the linters that need no compilation.
 	GOOS=windows $(cache)/bin/golangci-lint run --build-tags race --enable-only depguard,godox,lll ./...

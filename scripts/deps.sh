@@ -20,6 +20,7 @@ mkdir -p "$bin"
 # With the flags of the Makefile, the tools share its build of the standard library, and leave out
 # DWARF, which takes an eighth of the compiler's time.
 build_flags=(env CGO_ENABLED=0 GOGC=400 "GOFLAGS=$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -ldflags=-w")
+[ -z "${CI:-}" ] || build_flags+=(GOGC=off GOMEMLIMIT=2GiB) # as toolgc in the Makefile
 
 say() { echo "deps: $*"; }
 
@@ -61,6 +62,7 @@ packages() {
   command -v rpm >/dev/null || need+=(rpm)
   command -v openssl >/dev/null || need+=(openssl)
   command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)
+  command -v "${CHROMIUM:-chromium-headless-shell}" >/dev/null || need+=(chromium-headless-shell)
   /usr/bin/python3 -c 'import stomp' 2>/dev/null || need+=(python3-stomp)
   /usr/bin/python3 -c 'import paho.mqtt' 2>/dev/null || need+=(python3-paho-mqtt)
   /usr/bin/python3 -c 'import proton' 2>/dev/null || need+=(python3-qpid-proton)

@@ -7,9 +7,13 @@ export const desktop = { width: 1280, height: 800 };
 export const laptop = { width: 1366, height: 768 };
 export const phone = { width: 375, height: 760 };
 
-/** launch starts $CHROMIUM, or else the chromium on the PATH. */
+/**
+ * launch starts $CHROMIUM, or else a Chromium on the PATH. It prefers the headless shell, which
+ * takes half the CPU time of the whole browser.
+ */
 export function launch() {
-  const found = () => execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" });
+  const search = "command -v chromium-headless-shell || command -v chromium";
+  const found = () => execFileSync("sh", ["-c", search], { encoding: "utf8" });
   return chromium.launch({
     executablePath: process.env.CHROMIUM || found().trim(),
     timeout: 120_000,

@@ -137,7 +137,7 @@ func TestADeadLetterShowsWhereItWasSent(t *testing.T) {
 	at := "--brokerUrl=" + b.URL()
 	expect(t, 0, `sent 1 message to`, "producer", at, "--messageCount", "1", "--msgTTL", "1", "POOR")
 	expect(t, 0, `received 0`, "consumer", at, "--wait", "50ms", "POOR")
-	wait.For(t, wait.Timeout, "dead", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "dead", func() (string, bool) {
 		out, _ := play(t, "browse", at, "ActiveMQ.DLQ")
 		return out, strings.Contains(out, "OriginalDestination = queue://POOR\n")
 	})

@@ -14,7 +14,7 @@ import (
 // eventually repeats a command until its output matches, because demand takes time to arrive.
 func eventually(t *testing.T, pattern string, args ...string) {
 	t.Helper()
-	wait.For(t, wait.Timeout, pattern, func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, pattern, func() (string, bool) {
 		out, _ := play(t, args...)
 		return out, regexp.MustCompile("(?s)" + pattern).MatchString(out)
 	})
@@ -69,7 +69,7 @@ func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
 		eventually(t, want, "explain", queue, "--all")
 	}
 	// No broker has a consumer, so nothing says that the queue should leave a.
-	wait.For(t, wait.Timeout, "no advice on the lists", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "no advice on the lists", func() (string, bool) {
 		out, _ := play(t, "explain", "other")
 		return out, strings.Contains(out, "(NO_CONSUMER)") && !strings.Contains(out, "NOT_INCLUDED")
 	})

@@ -79,7 +79,7 @@ func retryOneGroup(t *testing.T, at string) {
 		expect(t, exitDone, `sent`, "producer", at, queue, "--messageCount", count, "--msgTTL=1")
 	}
 	var reports []lists.DeadLetterReport
-	wait.For(t, wait.Timeout, "dead letters", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "dead letters", func() (string, bool) {
 		out, _ := play(t, "dead-letters", "--json")
 		return out, json.Unmarshal([]byte(out), &reports) == nil && reports[0].Total == 5
 	})

@@ -26,7 +26,7 @@ func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
 	}
 	slave := broker.New(t, broker.Hopwire, broker.Options{Name: "m", Config: string(file)})
 	slave.Launch()
-	wait.For(t, wait.Timeout, "the slave", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "the slave", func() (string, bool) {
 		out, _ := play(t, "status", "--json")
 		return out, strings.Contains(out, `"waitKind": "master"`)
 	})
@@ -77,7 +77,7 @@ func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
 		persistent="false" xmlns="http://activemq.apache.org/schema/core"><transportConnectors>
 		<transportConnector uri="stomp://` + taken.Addr().String() + `"/>
 		</transportConnectors></broker>`}).Launch()
-	wait.For(t, wait.Timeout, "the start", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "the start", func() (string, bool) {
 		out, _ := play(t, "status", "--json")
 		return out, strings.Contains(out, `"pid"`) && !strings.Contains(out, `"waitKind"`)
 	})

@@ -61,7 +61,8 @@ func newGroupWith(t *testing.T, attributes string) (group []groupMember) {
 // a master at any time, so args is called for each try.
 func repeatUntil(t *testing.T, code int, pattern string, args func() []string) {
 	t.Helper()
-	wait.For(t, wait.Timeout, fmt.Sprint("exit code ", code, " and ", pattern), func() (string, bool) {
+	what := fmt.Sprint("exit code ", code, " and ", pattern)
+	wait.Sparingly(t, wait.Timeout, what, func() (string, bool) {
 		out, got := play(t, args()...)
 		return out, got == code && regexp.MustCompile(`(?ms)`+pattern).MatchString(out)
 	})
@@ -72,7 +73,7 @@ func always(args ...string) func() []string { return func() []string { return ar
 // votersOf waits for a master, and returns it before the other voters.
 func votersOf(t *testing.T, group []groupMember) (voters []groupMember) {
 	t.Helper()
-	wait.For(t, wait.Timeout, "a master", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "a master", func() (string, bool) {
 		out, _ := play(t, "members", "--json")
 		var views []members.View
 		if json.Unmarshal([]byte(out), &views) != nil || len(views) == 0 ||

@@ -58,7 +58,7 @@ var receivedCount = regexp.MustCompile(`received (\d+) messages? from `)
 func consumeAll(t *testing.T, n int, args ...string) {
 	t.Helper()
 	total := 0
-	wait.For(t, wait.Timeout, fmt.Sprint(n, " messages received"), func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, fmt.Sprint(n, " messages received"), func() (string, bool) {
 		out, code := play(t, args...)
 		count := receivedCount.FindStringSubmatch(out)
 		if code != exitDone || count == nil {

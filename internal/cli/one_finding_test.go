@@ -35,7 +35,7 @@ func (m *generatedMesh) shell(script, line string) (string, error) {
 // awaitFindings waits until hopwire explain shows exactly one cause for each pattern.
 func (m *generatedMesh) awaitFindings(patterns ...string) (found []operate.MergedFinding) {
 	m.t.Helper()
-	wait.For(m.t, wait.Timeout, fmt.Sprintf("the findings %q", patterns), func() (string, bool) {
+	wait.Sparingly(m.t, wait.Timeout, fmt.Sprintf("the findings %q", patterns), func() (string, bool) {
 		out, _ := m.shell("admin/env.sh", "hopwire explain --json") // It fails without a host.
 		var a operate.NetworkAttention
 		if json.Unmarshal([]byte(out), &a) != nil || a.ByCause == nil {

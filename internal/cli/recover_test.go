@@ -73,7 +73,7 @@ func wipe(t *testing.T, some ...*replica) {
 // awaitQueue waits until one of the members serves the queue Q with so many messages.
 func awaitQueue(t *testing.T, messages int, some ...*replica) {
 	t.Helper()
-	wait.For(t, wait.Timeout, fmt.Sprint(messages, " messages"), func() (all string, _ bool) {
+	wait.Sparingly(t, wait.Timeout, fmt.Sprint(messages, " messages"), func() (all string, _ bool) {
 		for _, r := range some {
 			out, _ := play(t, "browse", "--brokerUrl="+r.URL(), "--count", "Q")
 			all += out

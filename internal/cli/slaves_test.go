@@ -150,7 +150,7 @@ func (s slaves) askAll() {
 	s.api(http.StatusOK, `"waitKind":"master"`, "viewer", "/api/v1/overview", "")
 	s.api(http.StatusOK, `hopwire_slave\S* 1`, "viewer", "/metrics", "")
 	s.command(exitDone, `is healthy.*queue://q`, "health") // with the master's findings
-	wait.For(s.t, wait.Timeout, "a slave's status with its master's", func() (string, bool) {
+	wait.Sparingly(s.t, wait.Timeout, "a slave's status with its master's", func() (string, bool) {
 		out, _ := play(s.t, "status", "--json", "--data-dir", s.one().Dir())
 		var all []statusWithMaster
 		return out, json.Unmarshal([]byte(out), &all) == nil && len(all) == 1 &&

@@ -220,7 +220,7 @@ func TestARunningBrokerSaysWhyItsMessagesWait(t *testing.T) {
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "shop", Connectors: []broker.Connector{
 		{Name: "up", URI: broker.Static(b)}}})
 	expect(t, 0, `sent 30 messages`, "producer", "--brokerUrl="+a.URL(), "--messageCount", "30", "Q")
-	wait.For(t, wait.Timeout, "told", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "told", func() (string, bool) {
 		out, _ := play(t, "status", "-b", "shop")
 		return out, strings.Contains(out, "queue://Q: 30 messages waiting: no consumer; no consumer on"+
 			" the peer; see hopwire explain Q\n")

@@ -251,7 +251,7 @@ func TestAWatcherIsListedAndLogged(t *testing.T) {
 		return b.Log(20), b.LogHas("watcher started", "queue://payroll.*", "remote=")
 	})
 	tail.interrupt()
-	wait.For(t, wait.Timeout, "the watcher's end", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "the watcher's end", func() (string, bool) {
 		out, _ := play(t, "list", "consumers")
 		return out, !strings.Contains(out, "watcher")
 	})

@@ -55,7 +55,7 @@ func TestTheFindingsOfIncidentsAreTrueInTheBrowser(t *testing.T) {
 
 // awaitLinks waits until a broker has that many running bridges.
 func awaitLinks(t *testing.T, b *broker.Broker, count int) {
-	wait.For(t, wait.Timeout, "the links of "+b.Name(), func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "the links of "+b.Name(), func() (string, bool) {
 		out, _ := broker.Command(t, "status", "--json", "-b", b.Name()).Output() // it may be starting
 		return string(out), bytes.Count(out, []byte(`"RUNNING"`)) == count
 	})

@@ -45,7 +45,7 @@ func startSecuredMesh(t *testing.T, firstHost int, edit func(conf string)) *secu
 		m.running = append(m.running, m.start(host))
 	}
 	m.console = cluster.ConsoleURL(m.hosts[0])
-	wait.For(t, wait.Timeout, "the whole mesh", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "the whole mesh", func() (string, bool) {
 		out, err := m.command("list", "queues", "--all-brokers", "--url", m.console, "--user",
 			cluster.ConsoleUser, "--password-file", m.dir+"/admin/console-password",
 			"--ca", m.dir+"/applications/ca.pem").CombinedOutput()

@@ -125,7 +125,7 @@ func (m *securedMesh) fail(host int, queue, text string, n int) {
 // awaitCount waits until an administrator counts n messages in a queue.
 func (m *securedMesh) awaitCount(queue string, n int) {
 	m.t.Helper()
-	wait.For(m.t, wait.Timeout, fmt.Sprint(n, " messages in ", queue), func() (string, bool) {
+	wait.Sparingly(m.t, wait.Timeout, fmt.Sprint(n, " messages in ", queue), func() (string, bool) {
 		out := m.shell(". admin/env.sh; hopwire browse --all-brokers --count " + queue + " || true")
 		lines := strings.Split(strings.TrimSpace(out), "\n")
 		return out, strings.Contains(lines[len(lines)-1], fmt.Sprintf(": %d messages", n))

@@ -128,7 +128,7 @@ func (o *operator) prints(script, pattern string) {
 // await repeats a script until its output matches a pattern.
 func (o *operator) await(script, pattern string) {
 	o.t.Helper()
-	wait.For(o.t, wait.Timeout, script+" to print "+pattern, func() (string, bool) {
+	wait.Sparingly(o.t, wait.Timeout, script+" to print "+pattern, func() (string, bool) {
 		out := o.shell(script + " || true")
 		return out, regexp.MustCompile("(?s)" + pattern).MatchString(out)
 	})

@@ -52,11 +52,11 @@ func TestAWrongPasswordOfABridgeIsShownAndTriedAgain(t *testing.T) {
 		t.Run(k.String(), func(t *testing.T) {
 			b := guarded(t, k, "b", nil, "")
 			a := guarded(t, broker.Hopwire, "a", b, `userName="net" password="wrong"`)
-			wait.For(t, wait.Timeout, "shown as refused", func() (string, bool) {
+			wait.Sparingly(t, wait.Timeout, "shown as refused", func() (string, bool) {
 				out, err := broker.Command(t, "status", "-b", a.Name()).CombinedOutput()
 				return fmt.Sprintf("%s %v", out, err), has(string(out), "bridge", "BACKOFF", refusal)
 			})
-			wait.For(t, wait.Timeout, "tried again", func() (string, bool) {
+			wait.Sparingly(t, wait.Timeout, "tried again", func() (string, bool) {
 				out, err := broker.Command(t, "status", "-b", a.Name()).CombinedOutput()
 				return fmt.Sprintf("%s %v", out, err), threeTimes.Match(out)
 			})

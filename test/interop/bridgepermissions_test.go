@@ -48,7 +48,8 @@ func boss(t *testing.T, d *jms.Driver, on *broker.Broker) *jms.Conn {
 // tells waits until a hopwire command prints a line that contains all the words.
 func tells(t *testing.T, args []string, words ...string) {
 	t.Helper()
-	wait.For(t, wait.Timeout, fmt.Sprintf("hopwire %v says %q", args, words), func() (string, bool) {
+	what := fmt.Sprintf("hopwire %v says %q", args, words)
+	wait.Sparingly(t, wait.Timeout, what, func() (string, bool) {
 		out, err := broker.Command(t, args...).CombinedOutput()
 		return fmt.Sprintf("%s %v", out, err), has(string(out), words...)
 	})

@@ -15,6 +15,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 	"hopwire/test/kit/postgres"
 	"hopwire/test/kit/proxy"
 	"hopwire/test/kit/wait"
@@ -153,6 +154,10 @@ func TestADrainBackThatIsBrokenOffGivesActiveMQWhatHopwireHad(t *testing.T) {
 	t.Parallel()
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
 		t.Run(k.String(), func(t *testing.T) {
+			if k == broker.ActiveMQ6 {
+				need.Soak(t)
+			}
+			need.NoRepeat(t)
 			t.Parallel()
 			from, d := broker.Start(t, broker.Hopwire, wayBackOptions), jms.Start(t, jms.V5)
 			fillForWayBack(t, d, from)

@@ -17,6 +17,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 	"hopwire/test/kit/wait"
 )
 
@@ -71,6 +72,10 @@ func TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles(t *testing.T) {
 		{"6.3 mKahaDB killed", broker.ActiveMQ6, "", multi, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.kind == broker.ActiveMQ6 && c.adapter == cleaning { // the other cases have each part
+				need.Soak(t)
+			}
+			need.NoRepeat(t)
 			t.Parallel()
 			o := broker.Options{Config: fmt.Sprintf(importFile, c.attributes, c.adapter)}
 			old, d := broker.Start(t, c.kind, o), jms.Start(t, jms.V5)

@@ -157,7 +157,7 @@ func TestMessagesThatWereStuckInAMeshArriveAfterTheMigration(t *testing.T) {
 	m.wantAllOnce(brokers, queues)
 
 	var command []string
-	wait.For(t, wait.Timeout, "explain names the command", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "explain names the command", func() (string, bool) {
 		out, _ := m.hopwire(a, "explain", unproven.name, "--pid", fmt.Sprint(a.PID())).CombinedOutput()
 		command = strings.Fields(string(regexp.MustCompile(`hopwire move \S+ [^ ,]+`).Find(out)))
 		return string(out), len(command) > 0

@@ -170,7 +170,7 @@ func (m *migration) settle(step string) {
 // checkEmpty waits until a broker has no message in a queue, nor Hopwire in a subscription.
 func (m *migration) checkEmpty(b *broker.Broker) {
 	if b.Kind() == broker.Hopwire {
-		wait.For(m.t, wait.Timeout, b.Name()+" healthy and empty", func() (string, bool) {
+		wait.Sparingly(m.t, wait.Timeout, b.Name()+" healthy and empty", func() (string, bool) {
 			health, err := m.hopwire(b, "health").CombinedOutput()
 			status, _ := m.hopwire(b, "status", "--json").CombinedOutput()
 			return string(health) + string(status), err == nil &&

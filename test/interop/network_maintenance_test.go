@@ -88,7 +88,7 @@ func (m *maintained) kill() {
 	m.t.Helper()
 	m.c.Kill9()
 	for _, b := range []*broker.Broker{m.a, m.b} {
-		wait.For(m.t, wait.Timeout, "the end of the link", func() (string, bool) {
+		wait.Sparingly(m.t, wait.Timeout, "the end of the link", func() (string, bool) {
 			out, err := broker.Command(m.t, "peers", "--broker", b.Name()).CombinedOutput()
 			return string(out), err == nil && strings.Contains(string(out), "away")
 		})

@@ -229,7 +229,7 @@ func TestTheRemovalOfAJobReachesItsBrokerWhenThatReturns(t *testing.T) {
 	must.OK(t, remove(b, onA))
 
 	third.Restart()
-	wait.For(t, wait.Timeout, "only the kept job on c", func() (string, bool) {
+	wait.Sparingly(t, wait.Timeout, "only the kept job on c", func() (string, bool) {
 		out, err := broker.Command(t, "list", "jobs", "--data-dir", third.Dir()).CombinedOutput()
 		jobs := string(out)
 		hasKept := err == nil && strings.Contains(jobs, "jobs.kept")

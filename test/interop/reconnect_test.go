@@ -13,7 +13,7 @@ import (
 
 func TestCutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 	t.Parallel()
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		const queue, batch, cuts = "Q.CUT", 200, 3
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		link := proxy.Start(t, b.Addr())

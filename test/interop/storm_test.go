@@ -66,7 +66,7 @@ func TestFaultsNeitherLoseNorDouble(t *testing.T) {
 }
 
 // isUsualStorm reports whether a case runs outside soak runs too. Each way runs between two Hopwire
-// brokers, and once with ActiveMQ.
+// brokers. ActiveMQ is the sender in one case, and the receiver in another.
 func isUsualStorm(p pair, w way) bool {
 	switch p {
 	case pair{broker.Hopwire, broker.Hopwire}:
@@ -74,7 +74,7 @@ func isUsualStorm(p pair, w way) bool {
 	case pair{broker.ActiveMQ, broker.Hopwire}:
 		return w == duplexA
 	case pair{broker.Hopwire, broker.ActiveMQ}:
-		return w != duplexA
+		return w == oneWay
 	}
 	return false
 }

@@ -19,7 +19,9 @@ import (
 // <sslContext> for each.
 func keytoolStores(t *testing.T) (a, b string) {
 	dir := t.TempDir()
-	const generate = "-genkeypair -alias broker -dname CN=localhost -keyalg RSA -keystore "
+	// A key of the default size takes seconds to generate.
+	const generate = "-genkeypair -alias broker -dname CN=localhost -keyalg RSA -keysize 2048" +
+		" -keystore "
 	certs.Keytool(t, dir, generate+"a.ks -storetype jks -keypass "+certs.Password)
 	certs.Keytool(t, dir, generate+"b.ks -startdate -100d")
 	context := func(own, peer string) string { // a key store serves as a trust store

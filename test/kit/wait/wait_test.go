@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -43,4 +44,17 @@ func TestWaitingInVainTellsWhatWasSeenLast(t *testing.T) {
 	if !strings.Contains(r.failed, "not green") || !strings.Contains(r.failed, "it is red") {
 		t.Errorf("it failed with %q", r.failed)
 	}
+}
+
+func TestACostlyLookIsRepeatedRarelyInALongWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ready, looks := time.Now().Add(time.Minute), 0
+		Sparingly(t, Timeout, "ready", func() (string, bool) {
+			looks++
+			return "", !time.Now().Before(ready)
+		})
+		if late := time.Since(ready); looks > 150 || late > maxPause {
+			t.Errorf("looked %d times, and saw the result %v late", looks, late)
+		}
+	})
 }
