@@ -40,9 +40,11 @@ soakmark = need.(Soak|Soaks|SoakTime|Reference)[(]
 # The signs of a test that race skips, shortens or allows more time.
 unraced  = (need.Long|testing.Short|wait.CPULimit)[(]|^//go:build .*race
 
-# A higher GOGC saves the compiler and the linker a tenth of their time. Only CI records the time of
-# each package, because -exec switches Go's test cache off.
-gotest = HOPWIRE_STEP=$@ go test -toolexec 'env GOGC=400' \
+# A higher GOGC saves the compiler and the linker a tenth of their time. CI has the memory to save
+# another fifth.
+toolgc = $(if $(CI),GOGC=off GOMEMLIMIT=2GiB,GOGC=400)
+# Only CI records the time of each package, because -exec switches Go's test cache off.
+gotest = HOPWIRE_STEP=$@ go test -toolexec 'env $(toolgc)' \
 	$(if $(HOPWIRE_TIMES),-exec "'$(CURDIR)/scripts/run-test.sh'")
 # Many tests wait, so two packages run on each core; in CI the other steps fill the cores. A random
 # order switches the cache off too.
@@ -65,10 +67,10 @@ pgo = cmd/hopwire/release.pgo
 ldflags = -ldflags "-w -X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)"
 
 build:
-	GOGC=400 go build -o bin/ $(ldflags) ./cmd/...
+	$(toolgc) go build -o bin/ $(ldflags) ./cmd/...
 
 install:
-	GOGC=400 go install $(ldflags) ./cmd/hopwire
+	$(toolgc) go install $(ldflags) ./cmd/hopwire
 
 help:
 	@echo 'make build      the binary, into bin/; make install puts it into ~/go/bin'
@@ -126,16 +128,17 @@ race:
 	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags pebblegozstd \
 		$(assertions) -short -shuffle on -timeout 30m $(raced)
 
-# This is test-slow without the tests that race has run in full.
+# This is test-slow without the tests that race has run in full. Of the SQL store's tests, race
+# leaves out only those on MySQL.
 test-unraced:
-	@$(call marked,$(unraced),$(filter $(raced),$(slow)),$(slowflags))
+	@$(call marked,$(unraced),$(filter $(raced),$(slow)),$(slowflags) -skip '/^postgresql$$',-users)
 	@$(gotest) $(slowflags) $(filter-out $(raced),$(slow))
 	@$(slowmarked)
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
 	go -C tools/actionlint tool actionlint
-	go vet ./...
+	$(toolgc) go vet ./...
 	$(cache)/bin/golangci-lint run ./...
 	@# The files for other systems, with the linters that need no compilation.
 	GOOS=windows $(cache)/bin/golangci-lint run --build-tags race --enable-only depguard,godox,lll ./...
@@ -181,10 +184,9 @@ generated = ./test/network ./test/routing
 sim:
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... $(generated)
 
-# The full ranges of all generators, for a release.
+# All generators, at the seeds of this release. scripts/searches.sh explains FIRST and PERCENT.
 searches:
-	HOPWIRE_SEEDS=100000 go test -count 1 -timeout 0 ./internal/sim
-	HOPWIRE_SEEDS=20000 go test -count 1 -timeout 0 ./internal/sim/compare $(generated)
+	@FIRST='$(FIRST)' PERCENT='$(PERCENT)' scripts/searches.sh
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings
@@ -234,13 +236,13 @@ soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:
 	HOPWIRE_BUSY=1 go test -count 1 -timeout 0 ./...
 	@$(call marked,$(idlemark),$(tested),-count 1 -p 1 -timeout 0)
+	$(MAKE) searches PERCENT=$(or $(PERCENT),1000)
 
 # The longest packages come first. test/devices waits ten minutes for a default timeout.
 soaked    = $(call first,./test/interop ./test/devices ./test/failover,$(tested))
 soakflags = -count 1 -timeout 2h $(FLAGS)
 
-# Some tests of the simulation take the value of HOPWIRE_SOAK as their number of seeds.
-soak-short: export HOPWIRE_SOAK = 100
+soak-short: export HOPWIRE_SOAK = 1
 soak-short: export HOPWIRE_SOAK_SHORT = 1
 soak-short: export HOPWIRE_SOAK_TIME = $(or $(TIME),1m)
 soak-short: export HOPWIRE_PGO = off
