@@ -29,7 +29,8 @@ const (
 // question is the state of the question about a send's id.
 type question struct {
 	isOpen bool // the neighbours have yet to be asked, or to answer
-	// isOutdated means that a broker that goes first has got the same id since it was asked.
+	// isOutdated means that, since the question was sent, a broker that goes first has got the same
+	// id, or a neighbour has returned.
 	isOutdated bool
 	isKnown    bool // a neighbour has the id, so the next question is about the fingerprint
 	// hasOtherDelivery means that a neighbour has had a send from another delivery of the source.
@@ -137,6 +138,19 @@ func (in *Ingress) settleID(s *Send, answers network.IDAnswers, i int) {
 	leftInWindow := answers.LastDepartureMs[i] > in.rt.Wall()-window.Milliseconds()
 	if answers.Unsure[i] || leftInWindow {
 		s.markRedelivered()
+	}
+}
+
+// AskAgainAboutIDs is called when the copy of a neighbour's ids is dropped, because the neighbour
+// is back. The sends that wait have not asked that neighbour, and would no longer find the copy.
+func (in *Ingress) AskAgainAboutIDs() {
+	for _, sends := range in.ids.pending {
+		for _, s := range sends {
+			if s.wait != nil && s.wait.resend && s.asksAboutID() {
+				s.identity.isOpen = true
+				s.identity.isOutdated = true
+			}
+		}
 	}
 }
 

@@ -70,7 +70,10 @@ func (x *Exchange) Start(records []store.Record) {
 func (x *Exchange) linkOpened(l *channels.Link) {
 	x.noteScope(l)
 	if CanUse(l) {
-		x.dropKept(l.Peer) // it answers for itself again, and takes new ids
+		if x.kept[l.Peer] != nil {
+			x.dropKept(l.Peer) // it answers for itself again, and takes new ids
+			x.ingress.AskAgainAboutIDs()
+		}
 		sendIDs(l, idsCommand{Takes: true})
 	}
 }
