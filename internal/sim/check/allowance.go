@@ -39,6 +39,7 @@ const (
 	MarkedInDoubt    Allowance = "flagged: it was in doubt after a broker had ended"
 	MarkedAsResend   Allowance = "flagged: it followed a failover, and a broker crashed or was away"
 	MarkedAfterMove  Allowance = "flagged: its subscriber moved, or may have moved, during a fault"
+	MarkedAsOlder    Allowance = "flagged: a new subscription's namesake may have consumed it"
 	AgeForgotten     Allowance = "older than the subscription: a restart hid its age"
 	AgeImprecise     Allowance = "older than the subscription: by less than the clocks can tell"
 	AgeLostInTransit Allowance = "older than the subscription: it was held up on a link or a disk"

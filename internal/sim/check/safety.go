@@ -315,9 +315,26 @@ func (c countChecker) delivered(d *sim.Delivery) {
 		c.allowed[MarkedAfterMove]++ // package compare judges these marks exactly
 	case h.Origin.AfterFailover:
 		c.allowed[MarkedAsResend]++
+	case c.precedesSubscription(d):
+		c.allowed[MarkedAsOlder]++
 	default:
 		c.violate(Overcounted, "it was never dispatched before: %s", h)
 	}
+}
+
+// precedesSubscription reports whether a peer's message was sent before its durable subscriber
+// first came to the broker. Without roamingClients, the broker may deliver it before it knows
+// whether the subscriber has had it from a namesake.
+func (c countChecker) precedesSubscription(d *sim.Delivery) bool {
+	if d.Visit == nil || len(d.Path) == 0 || d.Node.Roams() {
+		return false
+	}
+	for v := d.Visit.Previous; v != nil; v = v.Previous {
+		if v.Node == d.Node {
+			return false
+		}
+	}
+	return d.History.Origin.Sent-c.w.ClockLead() <= d.Visit.Began
 }
 
 // harmChecker verifies that a client with maximumRedeliveries=0 would show each message that no
