@@ -349,22 +349,14 @@ func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision
 		x.TargetConsumer != c.info.ID {
 		return message.Refused(message.NotTarget)
 	}
-	if c.selector != nil && !c.m.selects(c.selector, m, redelivery) {
+	view := message.View{Message: m, Redelivery: redelivery}
+	if c.selector != nil && !c.m.matcher.Matches(c.selector, view) {
 		return message.Refused(message.SelectorNoMatch)
 	}
 	if c.credit != nil && c.cannotTake(m) {
 		return message.Refused(message.ReceiverLimit)
 	}
 	return message.Decision{}
-}
-
-// selects evaluates a selector. It reuses one View, because passing a new one would allocate for
-// each message of a scan.
-func (m *Manager) selects(s *selector.Selector, msg *message.Message, redelivery int32) bool {
-	m.view.Reset(message.View{Message: msg, Redelivery: redelivery})
-	matches := s.Matches(&m.view)
-	m.view.Reset(message.View{})
-	return matches
 }
 
 // Take implements queue.Subscriber.

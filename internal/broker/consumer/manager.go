@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 )
 
 // Events are the listeners for what happens to consumers.
@@ -81,7 +82,7 @@ type Manager struct {
 	grace           *Grace // nil until the broker is about to stop
 	hasWarnedOfAMQP bool
 
-	view message.CachedView // reused for each evaluation of a selector
+	matcher selector.Matcher // reused for each evaluation of a selector
 }
 
 // queueState is this package's state for one queue.

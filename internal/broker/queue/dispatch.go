@@ -335,13 +335,6 @@ func (c *Cursor) leavePass() {
 	}
 }
 
-// A pass that has had readAheadAfter entries refused is probably a selector's search of the
-// backlog. It then loads the following entries into the processor's cache, readAhead at a time.
-const (
-	readAhead      = 32
-	readAheadAfter = 8
-)
-
 // runPass offers the entries of one list in order. Cursors that reach a paged-out range wait there,
 // and those beyond it continue.
 func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
@@ -377,9 +370,6 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 		if q.expired(e) {
 			continue
 		}
-		if refused%readAhead == readAheadAfter {
-			q.touched += q.band(b).lists[l].touchNext(readAhead)
-		}
 		turns := q.turns
 		q.offerToReady(e, now, budget)
 		if q.paused {
@@ -392,6 +382,8 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 		q.pass.at = key + 1
 		if q.pass.restart {
 			joined = q.startPass(b, l)
+		} else if refused >= scanAfter && !q.scan(now, budget) {
+			refused = 0
 		}
 	}
 	q.endPass()

@@ -28,7 +28,7 @@
 // Each subscription has a Cursor with a position in each list. The subscription has refused every
 // pending entry below that position, and each refusal names its retry trigger: never, a change of
 // the consumers, or a time. A trigger rewinds the cursor or puts the entry on its retry list. So
-// an entry is evaluated once per subscription, a selector finds its match behind any number of
+// a refusal is not repeated without a cause, a selector finds its match behind any number of
 // other messages, and an acknowledgement causes no rescan.
 //
 // Invariant: an idle queue has no entry that a subscription would take. Check verifies this, and
@@ -50,6 +50,9 @@
 // it, and it then follows the entries that come and go. A pass skips the entries that the indexes
 // rule out for all its cursors, without reading them from the store. The subscribers still decide
 // about every other entry, so an index can be dropped at any time. See index.go and search.go.
+//
+// Without an index, a pass that meets many refusals in a row scans the following entries in a
+// short loop, which asks only the selectors. See scan.go.
 //
 // # Covers
 //

@@ -10,17 +10,19 @@ import (
 // Entry is one message in one queue. The message is shared and immutable, and Entry has the state
 // that differs per queue. An entry is either pending or held (see the package comment).
 type Entry struct {
-	Seq                uint64
-	Message            *message.Message
-	Arrived            time.Duration // monotonic; clamped if it predates the process
-	Redelivery         int32
+	// A scan reads only these first fields, which mostly share a line of the processor's cache.
+	Message        *message.Message
+	key            uint64 // sort key in its list
+	Redelivery     int32
+	MaybeDelivered bool // a client may have received it before a crash
+	list           int8
+
 	GroupFirst         bool               // its consumer became the owner of the message group with it
 	Stored             bool               // its record is in the store or is being written
 	Durable            bool               // its record is committed
 	Spilled            bool               // not Stored, but it has a record in the temp store
 	InDoubtPeers       []message.BrokerID // peers that may have it; it is held until they answer
 	delivered          bool               // a client has it, or has returned it and may have seen it
-	MaybeDelivered     bool               // a client may have received it before a crash
 	DeliverWhenDurable bool               // clients receive it only once it is Durable
 	MayGoUnwritten     bool               // the exception to that; see Queue.WriteHeld
 	writeHeld          bool
@@ -28,19 +30,19 @@ type Entry struct {
 	// ExpiredUnseen means that it has expired before any client could have received it.
 	ExpiredUnseen bool
 	Retries       uint8 // releases and rollbacks while it was the oldest
-	PendingWrite  any   // for the broker: the write of its record, until durable
-	Owner         any   // for the broker: the holder of a held entry
-	Arrival       any   // for the broker: the send that waits for it to be safe
+	Seq           uint64
+	Arrived       time.Duration // monotonic; clamped if it predates the process
+	PendingWrite  any           // for the broker: the write of its record, until durable
+	Owner         any           // for the broker: the holder of a held entry
+	Arrival       any           // for the broker: the send that waits for it to be safe
 	// Tx is for the broker: the open or prepared transaction that acknowledged this held entry.
 	Tx any
 
 	held      bool
 	removed   bool
 	evictable bool // counted in Queue.evictableBytes
-	list      int8
 	// skipped is how many sequences directly before Seq are known to have no entry. See reach.
 	skipped uint32
-	key     uint64 // sort key in its list
 }
 
 // RedeliveryCount returns the count to send with the entry. OpenWire has no separate redelivered

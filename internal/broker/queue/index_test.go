@@ -30,18 +30,19 @@ func mustParse(text string) *selector.Selector {
 	return s
 }
 
-// twins are two queues that get the same operations. Only one has memory for indexes.
-type twins struct{ indexed, scanning *world }
+// twins are two queues that get the same operations. Only the quick one may take a shortcut, such
+// as an index.
+type twins struct{ quick, plain *world }
 
 func (p twins) each(f func(*world)) {
-	f(p.indexed)
-	f(p.scanning)
+	f(p.quick)
+	f(p.plain)
 }
 
 // onSub calls f with the same subscription of each queue.
 func (p twins) onSub(f func(*world, *testSub)) func(*rapid.T) {
 	return func(t *rapid.T) {
-		if n := len(p.indexed.subs); n > 0 {
+		if n := len(p.quick.subs); n > 0 {
 			i := rapid.IntRange(0, n-1).Draw(t, "sub")
 			p.each(func(w *world) { f(w, w.subs[i]) })
 		}
@@ -65,9 +66,9 @@ func (p twins) send(t *rapid.T, k kinds) {
 
 func (p twins) compare(t *rapid.T) {
 	p.each(func(w *world) { w.checkRest(t) })
-	for i, s := range p.indexed.subs {
-		if got, want := seqsOf(s.took), seqsOf(p.scanning.subs[i].took); got != want {
-			t.Fatalf("subscription %d took %s with indexes, want %s", i, got, want)
+	for i, s := range p.quick.subs {
+		if got, want := seqsOf(s.took), seqsOf(p.plain.subs[i].took); got != want {
+			t.Fatalf("subscription %d took %s with the shortcut, want %s", i, got, want)
 		}
 	}
 }
@@ -194,60 +195,65 @@ func BenchmarkSearchOf10000Entries(b *testing.B) {
 	}
 }
 
+// play gives both queues the same random operations, and compares their deliveries.
+func (p twins) play(t *rapid.T, selectors []string) {
+	rules, k := anyPolicy(t), anyKinds(t)
+	k.selectors, k.delay = selectors, 0
+	// Also without an index, the result depends on when pages arrive if one event wakes consumers at
+	// different positions, or if a bridge waits for the mark of one band. A paged run has neither.
+	paged := rapid.Bool().Draw(t, "paged")
+	onlyOne := paged && (len(k.groups) > 1 || k.alone)
+	p.each(func(w *world) { w.q.SetPolicy(rules) })
+	t.Repeat(map[string]func(*rapid.T){
+		"send":   func(t *rapid.T) { p.send(t, k) },
+		"commit": func(*rapid.T) { p.each(func(w *world) { w.q.PlaceAll(w.q.HeldBy(w)) }) },
+		"attach": func(t *rapid.T) {
+			if onlyOne && len(p.quick.subs) > 0 {
+				return
+			}
+			s, traits := k.sub(t)
+			s.step = 1
+			s.consumer = s.consumer && !paged
+			traits.UsesMark = traits.UsesMark && !paged
+			p.each(func(w *world) {
+				own := *s
+				if paged {
+					w.evictAll()
+				}
+				w.attach(&own, traits)
+			})
+		},
+		"detach": p.onSub(func(w *world, s *testSub) {
+			w.q.Detach(s.slot)
+			w.q.Return(s.took)
+			w.drop(s)
+		}),
+		"ack": p.onSub(func(w *world, s *testSub) {
+			for _, e := range s.took {
+				delete(w.stored, e.Seq)
+				w.q.Remove(e)
+			}
+			s.took = nil
+			s.room += 3
+			s.slot.Ready()
+		}),
+		"browse": func(t *rapid.T) {
+			s := &testSub{selector: mustParse(rapid.SampledFrom(someSelectors).Draw(t, "selector"))}
+			if got, want := p.quick.browse(s), p.plain.browse(s); !slices.Equal(got, want) {
+				t.Fatalf("a browser saw %v with indexes, want %v", got, want)
+			}
+		},
+		"": p.compare,
+	})
+}
+
 func TestIndexesChangeNeitherWhoGetsAnEntryNorTheOrder(t *testing.T) {
 	saved := 0
 	rapid.Check(t, func(t *rapid.T) {
 		p := twins{newWorld(), newWorld()}
-		defer func() { saved += p.scanning.loaded - p.indexed.loaded }()
-		p.indexed.indexRoom = 1 << 20
-		rules, k := anyPolicy(t), anyKinds(t)
-		k.selectors, k.delay = someSelectors, 0
-		// Also without an index, the result depends on when pages arrive if one event wakes consumers at
-		// different positions, or if a bridge waits for the mark of one band. A paged run has neither.
-		paged := rapid.Bool().Draw(t, "paged")
-		onlyOne := paged && (len(k.groups) > 1 || k.alone)
-		p.each(func(w *world) { w.q.SetPolicy(rules) })
-		t.Repeat(map[string]func(*rapid.T){
-			"send":   func(t *rapid.T) { p.send(t, k) },
-			"commit": func(*rapid.T) { p.each(func(w *world) { w.q.PlaceAll(w.q.HeldBy(w)) }) },
-			"attach": func(t *rapid.T) {
-				if onlyOne && len(p.indexed.subs) > 0 {
-					return
-				}
-				s, traits := k.sub(t)
-				s.step = 1
-				s.consumer = s.consumer && !paged
-				traits.UsesMark = traits.UsesMark && !paged
-				p.each(func(w *world) {
-					own := *s
-					if paged {
-						w.evictAll()
-					}
-					w.attach(&own, traits)
-				})
-			},
-			"detach": p.onSub(func(w *world, s *testSub) {
-				w.q.Detach(s.slot)
-				w.q.Return(s.took)
-				w.drop(s)
-			}),
-			"ack": p.onSub(func(w *world, s *testSub) {
-				for _, e := range s.took {
-					delete(w.stored, e.Seq)
-					w.q.Remove(e)
-				}
-				s.took = nil
-				s.room += 3
-				s.slot.Ready()
-			}),
-			"browse": func(t *rapid.T) {
-				s := &testSub{selector: mustParse(rapid.SampledFrom(someSelectors).Draw(t, "selector"))}
-				if got, want := p.indexed.browse(s), p.scanning.browse(s); !slices.Equal(got, want) {
-					t.Fatalf("a browser saw %v with indexes, want %v", got, want)
-				}
-			},
-			"": p.compare,
-		})
+		defer func() { saved += p.plain.loaded - p.quick.loaded }()
+		p.quick.indexRoom = 1 << 20
+		p.play(t, someSelectors)
 	})
 	if saved <= 0 && !testing.Short() {
 		t.Errorf("the indexes saved %d reads of entries, want some", saved)

@@ -54,39 +54,6 @@ func (l *entryList) next(key uint64) *Entry {
 	return nil
 }
 
-// cacheLineBytes is how much memory most processors load at once.
-const cacheLineBytes = 64
-
-// touchNext reads what a selector will read of the n entries after the last result of next. A
-// search spends most of its time waiting for that memory, one message after the other. In these
-// short loops, the processor waits for many at once. The caller must store the result, or the
-// compiler would remove the reads.
-func (l *entryList) touchNext(n int) (sum byte) {
-	const maxPropertyBytes = 8 * cacheLineBytes
-	items := l.items[min(l.last+1, len(l.items)):]
-	items = items[:min(n, len(items))]
-	for _, it := range items {
-		if e := it.entry; e != nil {
-			m := e.Message
-			sum += byte(e.key) + byte(m.Expiration) + byte(len(m.Properties)) + byte(len(m.GroupID))
-			if m.Extra != nil {
-				sum++
-			}
-		}
-	}
-	for _, it := range items {
-		if it.entry == nil || len(it.entry.Message.Properties) == 0 {
-			continue
-		}
-		properties := it.entry.Message.Properties
-		for i := min(len(properties), maxPropertyBytes) - 1; i > 0; i -= cacheLineBytes {
-			sum += properties[i]
-		}
-		sum += properties[0]
-	}
-	return sum
-}
-
 func (l *entryList) get(key uint64) *Entry {
 	i := l.find(key)
 	if i < len(l.items) && l.items[i].key == key {

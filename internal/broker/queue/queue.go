@@ -71,7 +71,7 @@ type Queue struct {
 	taken                 map[uint64]bool
 	anyDeleted            bool  // some value in taken is true
 	reading               bool  // a page read is in progress
-	touched               byte  // see entryList.touchNext
+	touched               byte  // see touch
 	sideReads             int   // side reads in progress; see BeginSideRead
 	heldCount             int   // number of held entries; each is in a held list of its band
 	resident              int64 // bytes of the entries in memory, pending or held

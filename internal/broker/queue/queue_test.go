@@ -21,6 +21,7 @@ func (c *clock) Rand() uint64  { return 4 }
 type testHost struct {
 	q       *Queue
 	woken   bool
+	traced  bool              // see Budget.Traced
 	stored  map[uint64]*Entry // as they were added
 	reads   []seqRange
 	expired int
@@ -68,7 +69,9 @@ func (h *testHost) settle() {
 	for h.woken || len(h.reads) > 0 || h.asked > h.known {
 		if h.woken {
 			h.woken = false
-			h.q.Dispatch(NewBudget(h.q.env))
+			budget := NewBudget(h.q.env)
+			budget.Traced = h.traced
+			h.q.Dispatch(budget)
 			continue
 		}
 		if h.asked > h.known {

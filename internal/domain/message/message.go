@@ -21,6 +21,13 @@ const (
 // A field's comment gives the OpenWire name if that differs.
 type Message struct {
 	Header
+
+	// A selector's scan reads these three fields of each message, so they share a line of the
+	// processor's cache.
+	Properties []byte // marshalledProperties, a primitive map; nil is none
+	Expiration int64  // ms since the epoch; 0 is never
+	Extra      *Extra // nil if all its fields are zero
+
 	ID                  MessageID
 	Producer            ProducerID // the sender on this connection; the bridge after a hop
 	Destination         Destination
@@ -31,7 +38,6 @@ type Message struct {
 	CorrelationID       string
 	Type                string // JMSType
 	UserID              string // JMSXUserID
-	Expiration          int64  // ms since the epoch; 0 is never
 	Timestamp           int64  // ms since the epoch, the producer's clock
 	Arrival             int64  // unused by ActiveMQ; see packages retained and groups
 	BrokerInTime        int64  // ms since the epoch, set by each broker on arrival
@@ -50,10 +56,8 @@ type Message struct {
 	Droppable           bool
 	Unsampled           bool   // known to get no span; neither stored nor sent. See trace.Mark
 	Content             []byte // the raw body; nil is null
-	Properties          []byte // marshalledProperties, a primitive map; nil is none
 	BrokerPath          []BrokerID
 	Data                Command // dataStructure; advisories only
-	Extra               *Extra  // nil if all its fields are zero
 }
 
 // Extra holds rarely used fields, to keep Message small. Clones share it, so it must only be

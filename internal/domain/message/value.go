@@ -137,8 +137,8 @@ func appendOffsets(to []propertyOffsets, raw []byte) []propertyOffsets {
 }
 
 // findOffsets fills in the offsets of the entries from a position on, and reports whether those are
-// all usual and complete. A selector that searches a backlog spends much of its time here, so the
-// loop neither appends nor makes slices.
+// all usual and complete. The selectors of a topic spend much of their time here, so the loop
+// neither appends nor makes slices.
 func findOffsets(offsets []propertyOffsets, raw []byte, at uint) bool {
 	const lengthBytes = 2
 	size := uint(len(raw))
@@ -171,7 +171,13 @@ func usualProperty(raw []byte, offsets []propertyOffsets, name string) (v Value,
 	if len(offsets) == 0 || name == "" || !primitive.ASCII(name) {
 		return v, false
 	}
-	for _, at := range slices.Backward(offsets) { // the last entry with a name counts
+	return findUsual(raw, offsets, name)
+}
+
+// findUsual decodes the property with a name of ASCII, or returns NULL if no offsets have the name.
+func findUsual(raw []byte, offsets []propertyOffsets, name string) (v Value, isUsual bool) {
+	for i := len(offsets) - 1; i >= 0; i-- { // the last entry with a name counts
+		at := offsets[i]
 		// Comparing the first byte saves most calls for the comparison of the rest.
 		isSimilar := int(at.code-at.name) == len(name) && raw[at.name] == name[0]
 		if isSimilar && string(raw[at.name:at.code]) == name {

@@ -58,9 +58,9 @@ func (b *bounds) narrow(part node) {
 func (b *bounds) claim(n node) bool {
 	id, isField := n.(*identifier)
 	if isField && b.field == "" {
-		b.field = id.name
+		b.field = id.Name
 	}
-	return isField && b.field == id.name
+	return isField && b.field == id.Name
 }
 
 // fitsBounds reports whether comparing a number as a float64 can only err towards equality. That is

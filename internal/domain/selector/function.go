@@ -41,11 +41,19 @@ type call struct {
 	name string
 	args []node
 	re   *regexp.Regexp
+	// isRegex means that it is REGEX with a literal pattern. Every match then contains required.
+	isRegex  bool
+	required string
 }
 
 func (c *call) isBoolean() bool { return c.fn.boolean }
 
 func (c *call) eval(m Fields) (operand, error) {
+	if id, isField := c.args[len(c.args)-1].(*identifier); isField && c.isRegex {
+		if v, _ := id.eval(m); v.Kind == message.StringValue { // reading a field cannot fail
+			return c.matchesString(v.Text), nil
+		}
+	}
 	v, err := c.result(m)
 	return operandOf(v), err
 }
@@ -147,6 +155,9 @@ func (p *parser) call(id token) (node, error) {
 			return nil, p.fail(id.pos, "%s: %v", id.text, err)
 		}
 		c.re = re
+		if c.isRegex = c.name == "REGEX"; c.isRegex {
+			c.required = requiredText(re.String())
+		}
 	}
 	return c, nil
 }

@@ -41,7 +41,7 @@ func termsOf(n node) (terms []term) {
 		}
 	case *in:
 		if !n.negate && len(n.set) > 0 && len(n.set) <= maxTermValues {
-			t := term{field: n.arg.name}
+			t := term{field: n.arg.Name}
 			for text := range n.set {
 				t.values = append(t.values, key{text: text})
 			}
@@ -52,7 +52,7 @@ func termsOf(n node) (terms []term) {
 			field, isField := sides[0].(*identifier)
 			if l, ok := sides[1].(*literal); ok && isField && !n.negate {
 				if k, ok := keyOf(l.operand); ok {
-					return []term{{field: field.name, values: []key{k}, converts: n.convert}}
+					return []term{{field: field.Name, values: []key{k}, converts: n.convert}}
 				}
 			}
 		}

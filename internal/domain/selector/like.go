@@ -2,6 +2,7 @@ package selector
 
 import (
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -46,6 +47,9 @@ const maxBacktracked = 64
 
 // likeMatcher returns the function that tests a string against a pattern.
 func likeMatcher(pattern []likeElem) func(string) bool {
+	if texts, ok := textsOf(pattern); ok {
+		return func(s string) bool { return matchTexts(texts, s) }
+	}
 	if len(pattern) <= maxBacktracked {
 		return func(s string) bool { return matchLike(pattern, s) }
 	}
@@ -59,6 +63,39 @@ func likeMatcher(pattern []likeElem) func(string) bool {
 		runs = append(runs, newLikeRun(pattern[:end]))
 		pattern = pattern[end+1:]
 	}
+}
+
+// textsOf splits a pattern at each %. ok is false if the pattern cannot be compared byte by byte,
+// because it has _, or the replacement character, which also matches any byte that is not UTF-8.
+func textsOf(pattern []likeElem) (texts []string, ok bool) {
+	var text []byte
+	for _, e := range pattern {
+		switch e {
+		case likeOne, utf8.RuneError:
+			return nil, false
+		case likeAny:
+			texts = append(texts, string(text))
+			text = text[:0]
+		default:
+			text = utf8.AppendRune(text, rune(e))
+		}
+	}
+	return append(texts, string(text)), true
+}
+
+// matchTexts reports whether all of s matches texts that have a % between them.
+func matchTexts(texts []string, s string) bool {
+	if len(texts) == 1 {
+		return s == texts[0]
+	}
+	s, found := strings.CutPrefix(s, texts[0])
+	if found {
+		s, found = strings.CutSuffix(s, texts[len(texts)-1])
+	}
+	for i := 1; found && i < len(texts)-1; i++ {
+		_, s, found = strings.Cut(s, texts[i])
+	}
+	return found
 }
 
 // matchLike reports whether all of s matches the pattern. It backtracks only to the latest %, so it

@@ -113,8 +113,8 @@ func (c *cost) add(nodes ...node) {
 		switch n := n.(type) {
 		case *literal:
 		case *identifier:
-			if !slices.Contains(c.fields, n.name) {
-				c.fields = append(c.fields, n.name)
+			if !slices.Contains(c.fields, n.Name) {
+				c.fields = append(c.fields, n.Name)
 			}
 		case *truth:
 			c.add(n.identifier)

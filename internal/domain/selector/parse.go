@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector/xpath"
 )
 
@@ -31,6 +32,7 @@ type parser struct {
 	body     bool // a clause reads the body
 	wild     bool // a pattern of LIKE has a wildcard
 	ids      []string
+	fields   message.FieldSet
 	warnings []string
 }
 
@@ -370,11 +372,11 @@ func (p *parser) arithmetic(left node, power int) (node, error) {
 func (p *parser) hyphenated(left, right node, op token) {
 	l, lok := left.(*identifier)
 	r, rok := right.(*identifier)
-	if !lok || !rok || l.end != op.pos || r.end-len([]rune(r.name)) != op.end {
+	if !lok || !rok || l.end != op.pos || r.end-len([]rune(r.Name)) != op.end {
 		return
 	}
 	p.warnings = append(p.warnings, fmt.Sprintf("position %d: %s-%s is %s minus %s: a property name "+
-		"in a selector cannot contain '-'", p.offset+op.pos+1, l.name, r.name, l.name, r.name))
+		"in a selector cannot contain '-'", p.offset+op.pos+1, l.Name, r.Name, l.Name, r.Name))
 }
 
 // unary parses the unary operators, which bind tighter than any binary one, and primaries.
@@ -478,7 +480,7 @@ func (p *parser) primary() (node, error) {
 			return p.call(t)
 		}
 		p.ids = append(p.ids, t.text)
-		return &identifier{name: t.text, end: t.end}, nil
+		return &identifier{Field: p.fields.Add(t.text), end: t.end}, nil
 	}
 	return nil, p.fail(t.pos, "unexpected %s, expected a value or a condition", t)
 }

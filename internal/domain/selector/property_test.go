@@ -19,7 +19,13 @@ type generator struct{ *rand.Rand }
 
 func oneOf[T any](g generator, choices ...T) T { return choices[g.IntN(len(choices))] }
 
-func (g generator) name() string { return oneOf(g, "a", "a", "a", "b", "c", "größe") }
+func (g generator) name() string {
+	if g.IntN(12) == 0 { // headers, and properties that resemble one or have the hash of another name
+		return oneOf(g, "JMSPriority", "JMSType", "JMSXDeliveryCount", "JMSRedelivered",
+			"JMSDestination", "JMSOther", "p17", "p29", "ab", "ac")
+	}
+	return oneOf(g, "a", "a", "a", "b", "c", "größe")
+}
 
 func (g generator) value(depth int) string {
 	switch kind := g.IntN(12); {
@@ -57,6 +63,9 @@ func (g generator) condition(depth int) string {
 	case kind == 12:
 		return not + g.name()
 	}
+	if g.IntN(2) == 0 {
+		return fmt.Sprintf("REGEX(%s, %s)", oneOf(g, "'7'", "'^7x'", "'(?i)X'", "'x?'"), g.name())
+	}
 	return fmt.Sprintf(oneOf(g, "INLIST(MAKELIST(%s, 7), %s)", "REGEX(%s, %s)"), g.value(1),
 		g.value(1))
 }
@@ -66,7 +75,7 @@ func (g generator) message(t *testing.T) message.View {
 	var properties primitive.Map
 	count := g.IntN(7)
 	if g.IntN(20) == 0 { // around the limits of the quick search in package message
-		for i := range oneOf(g, 30, 254) {
+		for i := range oneOf(g, 30, 42, 254) {
 			properties = append(properties, primitive.Entry{Key: fmt.Sprint("p", i), Value: int32(i)})
 		}
 	}
@@ -84,8 +93,12 @@ func (g generator) message(t *testing.T) message.View {
 		raw = raw[:g.IntN(len(raw))]
 	case 1:
 		raw[g.IntN(len(raw))] = byte(g.Uint32())
+	case 2:
+		raw = nil
 	}
-	return message.View{Message: &message.Message{Properties: raw}}
+	m := &message.Message{Properties: raw, Priority: oneOf[uint8](g, 0, 7), Type: oneOf(g, "", "x"),
+		Destination: message.Destination{Kind: message.Queue, Name: "x"}}
+	return message.View{Message: m, Redelivery: oneOf[int32](g, 0, 6)}
 }
 
 func TestTheEvaluatorAndTheLookupAgreeWithTheReference(t *testing.T) {
@@ -96,6 +109,7 @@ func TestTheEvaluatorAndTheLookupAgreeWithTheReference(t *testing.T) {
 	}
 	results := map[Tri]int{}
 	var cached message.CachedView
+	var matcher Matcher
 	for range 20_000 {
 		source := oneOf(g, "", "", convertPrefix) + g.condition(2)
 		s, err := Parse(source)
@@ -111,6 +125,9 @@ func TestTheEvaluatorAndTheLookupAgreeWithTheReference(t *testing.T) {
 			if got != want || (gotErr == nil) != (wantErr == nil) || s.Matches(&cached) != (want == True) {
 				t.Fatalf("%s on %.200q = %v (%v), want %v (%v)", source, view.Properties, got, gotErr, want,
 					wantErr)
+			}
+			if matcher.Matches(s, view) != (want == True) {
+				t.Fatalf("%s on %.200q: a Matcher disagrees with %v", source, view.Properties, want)
 			}
 			if want == True && !isFound(s.Lookup(), view) {
 				t.Fatalf("%s matches %.200q, but its lookup rules that out", source, view.Properties)
@@ -138,11 +155,13 @@ func TestUsualSelectorsAllocateNothing(t *testing.T) {
 	must.OK(t, m.SetProperties(message.Property{Name: "n", Value: int64(7000)},
 		message.Property{Name: "s", Value: "c-7-x"}, message.Property{Name: "f", Value: 7.5}))
 	s := must.Get(Parse("n > 6 AND n % 7 = 0 AND s LIKE 'c-7-%' AND s IN ('c-7-x') AND" +
-		" f * 2 BETWEEN 1 AND n AND JMSCorrelationID = 'id' AND JMSTimestamp > 5 AND x IS NULL"))(t)
+		" f * 2 BETWEEN 1 AND n AND JMSCorrelationID = 'id' AND JMSTimestamp > 5 AND x IS NULL" +
+		" AND REGEX('^c-7-x$', s)"))(t)
 	var view message.CachedView
+	var matcher Matcher
 	allocations := testing.AllocsPerRun(10, func() {
 		view.Reset(message.View{Message: m})
-		if !s.Matches(&view) {
+		if !s.Matches(&view) || !matcher.Matches(s, message.View{Message: m}) {
 			t.Error("no match")
 		}
 	})

@@ -21,6 +21,9 @@ type reference struct{ view message.View }
 type opaque struct{}
 
 func (r reference) field(name string) any {
+	if strings.HasPrefix(name, "JMS") && name != "JMSOther" { // a header
+		return r.view.Field(name)
+	}
 	v, _ := primitive.LookupProperty(r.view.Properties, name)
 	switch v := v.(type) {
 	case nil, bool, int8, int16, int32, int64, float32, float64, string:
@@ -36,7 +39,7 @@ func (r reference) eval(n node) (any, error) {
 	case *literal:
 		return n.value, nil
 	case *identifier:
-		return r.field(n.name), nil
+		return r.field(n.Name), nil
 	case *truth:
 		return r.unary(n.identifier, func(v any) any { return v == true })
 	case *not:
@@ -49,7 +52,7 @@ func (r reference) eval(n node) (any, error) {
 			return (ok && matchLike(n.pattern, s)) != n.negate
 		})
 	case *in:
-		if s, ok := r.field(n.arg.name).(string); ok {
+		if s, ok := r.field(n.arg.Name).(string); ok {
 			return n.set[s] != n.negate, nil
 		}
 		return nil, nil

@@ -63,6 +63,7 @@ type Selector struct {
 	text     string
 	root     node
 	ids      []string
+	fields   message.FieldSet // for a Matcher
 	warnings []string
 	wild     bool
 	terms    []term // for an Index
@@ -108,8 +109,8 @@ func Parse(text string) (*Selector, error) {
 		root = &xpathRoot{root}
 	}
 	slices.Sort(p.ids)
-	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
-		wild: p.wild, terms: exactTermsOf(root), lookup: lookupOf(root),
+	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), fields: p.fields,
+		warnings: p.warnings, wild: p.wild, terms: exactTermsOf(root), lookup: lookupOf(root),
 		isQuick: costOf(root).isQuick()}, nil
 }
 

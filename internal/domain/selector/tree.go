@@ -46,11 +46,16 @@ func (n *literal) eval(Fields) (operand, error) { return n.operand, nil }
 // identifier reads a field; end is where the name ends in the text.
 type identifier struct {
 	value
-	name string
-	end  int
+	message.Field
+	end int
 }
 
-func (n *identifier) eval(m Fields) (operand, error) { return m.Value(n.name), nil }
+func (n *identifier) eval(m Fields) (operand, error) {
+	if p, isProjection := m.(*message.Projection); isProjection {
+		return p.Read(&n.Field), nil
+	}
+	return m.Value(n.Name), nil
+}
 
 // truth makes a condition of an identifier: anything but the boolean true is False.
 type truth struct{ *identifier }
@@ -58,9 +63,9 @@ type truth struct{ *identifier }
 func (truth) isBoolean() bool { return true }
 
 func (n *truth) eval(m Fields) (operand, error) {
-	v := m.Value(n.name)
+	v, err := n.identifier.eval(m)
 	if isUnknown(v) {
-		return v, nil
+		return v, err
 	}
 	return message.Bool(isTrue(v)), nil
 }
@@ -165,10 +170,11 @@ type in struct {
 }
 
 func (n *in) eval(m Fields) (operand, error) {
-	if v := m.Value(n.arg.name); v.Kind == message.StringValue {
-		return message.Bool(n.set[v.Text] != n.negate), nil
+	v, err := n.arg.eval(m)
+	if v.Kind != message.StringValue {
+		return operand{}, err
 	}
-	return operand{}, nil
+	return message.Bool(n.set[v.Text] != n.negate), nil
 }
 
 // like tests a string against a pattern; a value that is not a string is not like anything.
