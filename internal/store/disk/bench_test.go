@@ -42,6 +42,8 @@ type loader struct {
 	r    *rand.Rand
 	h    store.Header
 	next store.Seq
+	// content replaces the usual body of 1 KiB, unless it is nil.
+	content []byte
 }
 
 func newLoader(s store.Store) *loader {
@@ -62,6 +64,9 @@ func (l *loader) put(n int) error {
 	b := &store.Batch{}
 	for range n {
 		m := textMessage(l.r, l.next)
+		if l.content != nil {
+			m.Content = l.content
+		}
 		b.Ops = append(b.Ops, store.Op{Kind: store.PutMessage, Dest: 1, Seq: l.next, Message: m})
 		b.Bytes += m.Size()
 		l.h.Count++
@@ -191,6 +196,31 @@ func BenchmarkDrain(b *testing.B) {
 			if err := s.Close(); err != nil {
 				b.Fatal(err)
 			}
+		})
+	}
+}
+
+// BenchmarkLargeBodies stores 20 bodies that do not compress, one with each sync, and then reads and
+// removes them singly. Its time is mostly the disk's, so compare the CPU time of the process too.
+func BenchmarkLargeBodies(b *testing.B) {
+	const count = 20
+	for _, size := range []int{500 << 10, 2 << 20, 5 << 20} {
+		b.Run(fmt.Sprint("KiB=", size>>10), func(b *testing.B) {
+			s := openIn(b, b.TempDir(), 0)
+			l := newLoader(s)
+			l.content = make([]byte, size)
+			_, _ = rand.NewChaCha8([32]byte{}).Read(l.content) // it never fails
+			b.SetBytes(int64(count * size))
+			b.ReportAllocs()
+			for b.Loop() {
+				for range count {
+					must.OK(b, l.put(1))
+				}
+				for range count {
+					must.OK(b, l.remove(must.Get(l.page(1))(b)))
+				}
+			}
+			must.OK(b, s.Close())
 		})
 	}
 }

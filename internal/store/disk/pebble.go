@@ -25,8 +25,15 @@ const (
 	volatileMemTables = 256
 )
 
-// pebbleOptions configures pebble as the package comment describes. The sizes of tables and levels
-// are pebble's own: larger ones save CPU on large bodies, but make compactions rewrite a backlog of
+// Pebble's own sizes, which it would otherwise derive from the size of a flushed table.
+const (
+	defaultFlushedBytes = 2 << 20
+	baseTableBytes      = 2 * defaultFlushedBytes
+	flushSplitBytes     = 2 * defaultFlushedBytes
+)
+
+// pebbleOptions configures pebble as the package comment describes. The sizes of the levels below
+// level 0, and of their tables, are pebble's own: larger ones make compactions rewrite a backlog of
 // small messages several times as often.
 func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 	fs.LogBytes = 2 * s.opts.MemTableBytes
@@ -38,6 +45,7 @@ func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 		MaxOpenFiles:                s.opts.MaxOpenFiles,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
+		FlushSplitBytes:             flushSplitBytes,
 		L0CompactionThreshold:       4,
 		L0StopWritesThreshold:       stopWritesAt,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
@@ -48,6 +56,11 @@ func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 	if s.opts.Volatile {
 		o.MemTableStopWritesThreshold = volatileMemTables
 	}
+	// Each flushed table with bodies has a blob file, and each file is created, synced and deleted.
+	// With pebble's size, every body of 2 MiB would pay for two files. A still larger size saves
+	// little more, and one old message would keep more garbage in its blob file.
+	o.TargetFileSizes[0] = max(defaultFlushedBytes, s.opts.MemTableBytes/2)
+	o.TargetFileSizes[1] = baseTableBytes
 	o.Experimental.CompactionScheduler = s.scheduler
 	o.Experimental.SpanPolicyFunc = s.spanPolicy
 	o.Experimental.ValueSeparationPolicy = s.blobPolicy

@@ -92,3 +92,17 @@ func TestSmallBacklogsShareTheirTables(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeBodiesShareTheirBlobFiles(t *testing.T) {
+	const bodies = 7 // of one flush
+	l := newBacklogs(t, 1, defaultMemTable)
+	for range bodies {
+		l.commit(l.batch(1, 2<<20))
+	}
+	if err := l.db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	if files := l.db.Metrics().BlobFiles.LiveCount; files != 2 {
+		t.Errorf("%d bodies are in %d blob files, want 2", bodies, files)
+	}
+}

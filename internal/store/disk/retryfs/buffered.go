@@ -15,7 +15,9 @@ const bufferBytes = 256 << 10
 // bufferedFile buffers a table or a blob file.
 type bufferedFile struct {
 	vfs.File
-	w *bufio.Writer
+	w          *bufio.Writer
+	size       int64 // with the buffered bytes
+	syncsWhole bool  // a SyncTo has synced the whole file, as it does on systems other than Linux
 }
 
 // writers holds the buffers of closed files. A flush may write dozens of files.
@@ -24,14 +26,21 @@ var writers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, buffer
 func buffered(f vfs.File) *bufferedFile {
 	w := writers.Get().(*bufio.Writer)
 	w.Reset(f)
-	return &bufferedFile{f, w}
+	return &bufferedFile{File: f, w: w}
 }
 
 // Write implements vfs.File.
-func (f *bufferedFile) Write(b []byte) (int, error) { return f.w.Write(b) }
+func (f *bufferedFile) Write(b []byte) (int, error) {
+	n, err := f.w.Write(b)
+	f.size += int64(n)
+	return n, err
+}
 
 // discard drops what has not been written yet.
-func (f *bufferedFile) discard() { f.w.Reset(f.File) }
+func (f *bufferedFile) discard() {
+	f.size -= int64(f.w.Buffered())
+	f.w.Reset(f.File)
+}
 
 // Sync implements vfs.File.
 func (f *bufferedFile) Sync() error { return errors.Join(f.w.Flush(), f.File.Sync()) }
@@ -39,12 +48,17 @@ func (f *bufferedFile) Sync() error { return errors.Join(f.w.Flush(), f.File.Syn
 // SyncData implements vfs.File.
 func (f *bufferedFile) SyncData() error { return errors.Join(f.w.Flush(), f.File.SyncData()) }
 
-// SyncTo implements vfs.File.
+// SyncTo implements vfs.File. Pebble calls it often, for bytes that have long left the buffer. A
+// flush at each call would put all later writes at unaligned offsets.
 func (f *bufferedFile) SyncTo(length int64) (bool, error) {
-	if err := f.w.Flush(); err != nil {
-		return false, err
+	if f.syncsWhole || length > f.size-int64(f.w.Buffered()) {
+		if err := f.w.Flush(); err != nil {
+			return false, err
+		}
 	}
-	return f.File.SyncTo(length)
+	whole, err := f.File.SyncTo(length)
+	f.syncsWhole = whole
+	return whole && f.w.Buffered() == 0, err
 }
 
 // Close implements vfs.File.
