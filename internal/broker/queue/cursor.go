@@ -69,6 +69,7 @@ type Cursor struct {
 	got       int    // entries taken in the current turn
 	ready     bool   // it is in queue.ready
 	inPass    bool   // it takes part in the current dispatch pass
+	hasTaken  bool   // it has taken at least one entry
 	postponed bool   // see Postpone
 	block     message.Decision
 	gateTimer loop.Timer

@@ -12,6 +12,7 @@ import (
 // needed.
 func (q *Queue) Dispatch(budget *Budget) {
 	q.woken = false
+	q.servedNewcomer = false
 	budget.countEvaluations(1)
 	if len(q.indexes) > 0 {
 		q.dropOversizedIndexes()
@@ -193,6 +194,8 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	q.joinGroup(c, e)
 	q.Hold(e, c)
 	e.delivered = e.delivered || !c.Network
+	q.servedNewcomer = q.servedNewcomer || !c.hasTaken
+	c.hasTaken = true
 	q.turns++
 	q.removeReady(c)
 	c.got++
@@ -522,6 +525,9 @@ func NewBudget(env loop.Env) *Budget {
 
 // Exhausted reports whether dispatch must yield to the loop.
 func (b *Budget) Exhausted() bool { return b.entries <= 0 }
+
+// yield ends the dispatch of this loop iteration, so that its deliveries are sent.
+func (b *Budget) yield() { b.entries = 0 }
 
 // countEntry charges one entry, however many cursors evaluate it.
 func (b *Budget) countEntry() { b.entries-- }

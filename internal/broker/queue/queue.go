@@ -103,6 +103,8 @@ type Queue struct {
 	timer        loop.Timer
 	timerAt      time.Duration
 	woken        bool
+	// servedNewcomer means that a cursor has taken its first entry in this dispatch; see scan.
+	servedNewcomer bool
 	// paused means that the next entry for a client must first be recorded in the store (see
 	// Host.Deliverable). Nothing else is offered meanwhile, to keep the round-robin order.
 	paused bool

@@ -24,6 +24,11 @@ func (q *Queue) scan(now time.Duration, budget *Budget) (mayContinue bool) {
 	if budget.Traced || !q.refusalsAreSilent() {
 		return false
 	}
+	if q.servedNewcomer {
+		// Many consumers want only one message. It should not wait for a search for the second.
+		budget.yield()
+		return false
+	}
 	b := q.pass.band
 	end := noKey
 	if g, pagedOut := q.pagedOutIn(b, q.pass.at); pagedOut && q.pass.list == main {

@@ -80,6 +80,19 @@ func TestAScanYieldsTheLoop(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstMatchIsSentBeforeTheScanGoesOn(t *testing.T) {
+	w := deepWorld(t, 1000)
+	w.known = noKey
+	s := w.attach(&testSub{room: 99, selector: mustParse("n % 100 = JMSXDeliveryCount")}, Traits{})
+	for _, want := range []int{1, 10} {
+		w.woken = false
+		w.q.Dispatch(NewBudget(w.q.env))
+		if len(s.took) != want || w.woken != (want == 1) {
+			t.Fatalf("took %s, want %d entries; woken is %t", seqsOf(s.took), want, w.woken)
+		}
+	}
+}
+
 // searcher evaluates a selector as a client's consumer does, and offers no Lookup.
 type searcher struct {
 	eager
