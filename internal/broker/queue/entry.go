@@ -17,6 +17,8 @@ type Entry struct {
 	MaybeDelivered bool // a client may have received it before a crash
 	list           int8
 
+	Seq                uint64
+	Arrived            time.Duration      // monotonic; clamped if it predates the process
 	GroupFirst         bool               // its consumer became the owner of the message group with it
 	Stored             bool               // its record is in the store or is being written
 	Durable            bool               // its record is committed
@@ -30,11 +32,9 @@ type Entry struct {
 	// ExpiredUnseen means that it has expired before any client could have received it.
 	ExpiredUnseen bool
 	Retries       uint8 // releases and rollbacks while it was the oldest
-	Seq           uint64
-	Arrived       time.Duration // monotonic; clamped if it predates the process
-	PendingWrite  any           // for the broker: the write of its record, until durable
-	Owner         any           // for the broker: the holder of a held entry
-	Arrival       any           // for the broker: the send that waits for it to be safe
+	PendingWrite  any   // for the broker: the write of its record, until durable
+	Owner         any   // for the broker: the holder of a held entry
+	Arrival       any   // for the broker: the send that waits for it to be safe
 	// Tx is for the broker: the open or prepared transaction that acknowledged this held entry.
 	Tx any
 

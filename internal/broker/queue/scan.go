@@ -59,8 +59,8 @@ func (q *Queue) scan(now time.Duration, budget *Budget) (mayContinue bool) {
 	return true
 }
 
-// refusalsAreSilent reports whether a selector's refusal changes nothing for any cursor of the pass.
-// See releaseRefusedGroup and refusedInOrder for what it can change.
+// refusalsAreSilent reports whether a selector's refusal changes nothing for any cursor of the
+// pass. See releaseRefusedGroup and refusedInOrder for what it can change.
 func (q *Queue) refusalsAreSilent() bool {
 	for _, c := range q.ready {
 		_, hasDeferred := c.deferred.first()

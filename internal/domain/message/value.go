@@ -176,8 +176,8 @@ func usualProperty(raw []byte, offsets []propertyOffsets, name string) (v Value,
 
 // findUsual decodes the property with a name of ASCII, or returns NULL if no offsets have the name.
 func findUsual(raw []byte, offsets []propertyOffsets, name string) (v Value, isUsual bool) {
-	for i := len(offsets) - 1; i >= 0; i-- { // the last entry with a name counts
-		at := offsets[i]
+	for i := range offsets {
+		at := offsets[len(offsets)-1-i] // the last entry with a name counts
 		// Comparing the first byte saves most calls for the comparison of the rest.
 		isSimilar := int(at.code-at.name) == len(name) && raw[at.name] == name[0]
 		if isSimilar && string(raw[at.name:at.code]) == name {

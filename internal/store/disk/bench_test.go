@@ -200,8 +200,8 @@ func BenchmarkDrain(b *testing.B) {
 	}
 }
 
-// BenchmarkLargeBodies stores 20 bodies that do not compress, one with each sync, and then reads and
-// removes them singly. Its time is mostly the disk's, so compare the CPU time of the process too.
+// BenchmarkLargeBodies stores 20 bodies that do not compress, one with each sync, and then reads
+// and removes them singly. Its time is mostly the disk's, so compare the process's CPU time too.
 func BenchmarkLargeBodies(b *testing.B) {
 	const count = 20
 	for _, size := range []int{500 << 10, 2 << 20, 5 << 20} {
