@@ -10,21 +10,19 @@ import (
 // Entry is one message in one queue. The message is shared and immutable, and Entry has the state
 // that differs per queue. An entry is either pending or held (see the package comment).
 type Entry struct {
-	// A scan reads only these first fields, which mostly share a line of the processor's cache.
-	Message        *message.Message
-	key            uint64 // sort key in its list
-	Redelivery     int32
-	MaybeDelivered bool // a client may have received it before a crash
-	list           int8
-
-	Seq                uint64
-	Arrived            time.Duration      // monotonic; clamped if it predates the process
-	GroupFirst         bool               // its consumer became the owner of the message group with it
+	Seq     uint64
+	Arrived time.Duration // monotonic; clamped if it predates the process
+	// A scan reads only the next four fields, which mostly share a line of the processor's cache.
+	Message            *message.Message
+	key                uint64 // sort key in its list
+	Redelivery         int32
+	MaybeDelivered     bool               // a client may have received it before a crash
 	Stored             bool               // its record is in the store or is being written
 	Durable            bool               // its record is committed
 	Spilled            bool               // not Stored, but it has a record in the temp store
 	InDoubtPeers       []message.BrokerID // peers that may have it; it is held until they answer
 	delivered          bool               // a client has it, or has returned it and may have seen it
+	GroupFirst         bool               // its consumer became the owner of the message group with it
 	DeliverWhenDurable bool               // clients receive it only once it is Durable
 	MayGoUnwritten     bool               // the exception to that; see Queue.WriteHeld
 	writeHeld          bool
@@ -41,6 +39,7 @@ type Entry struct {
 	held      bool
 	removed   bool
 	evictable bool // counted in Queue.evictableBytes
+	list      int8
 	// skipped is how many sequences directly before Seq are known to have no entry. See reach.
 	skipped uint32
 }

@@ -76,7 +76,7 @@ func (q *Queue) refusalsAreSilent() bool {
 // refuses it.
 func (q *Queue) noneSelects(e *Entry, now time.Duration) bool {
 	for _, c := range q.ready {
-		if !c.inPass || c.pos(q.pass.band)[e.list] > e.key {
+		if !c.inPass || c.pos(q.pass.band)[q.pass.list] > e.key {
 			continue
 		}
 		v := c.Sub.DecideEntry(e, now)
