@@ -12,6 +12,7 @@ import (
 // needed.
 func (q *Queue) Dispatch(budget *Budget) {
 	q.woken = false
+	q.servedNewcomer = false
 	budget.countEvaluations(1)
 	if len(q.indexes) > 0 {
 		q.dropOversizedIndexes()
@@ -193,6 +194,8 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	q.joinGroup(c, e)
 	q.Hold(e, c)
 	e.delivered = e.delivered || !c.Network
+	q.servedNewcomer = q.servedNewcomer || !c.hasTaken
+	c.hasTaken = true
 	q.turns++
 	q.removeReady(c)
 	c.got++
@@ -335,13 +338,6 @@ func (c *Cursor) leavePass() {
 	}
 }
 
-// A pass that has had readAheadAfter entries refused is probably a selector's search of the
-// backlog. It then loads the following entries into the processor's cache, readAhead at a time.
-const (
-	readAhead      = 32
-	readAheadAfter = 8
-)
-
 // runPass offers the entries of one list in order. Cursors that reach a paged-out range wait there,
 // and those beyond it continue.
 func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
@@ -377,9 +373,6 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 		if q.expired(e) {
 			continue
 		}
-		if refused%readAhead == readAheadAfter {
-			q.touched += q.band(b).lists[l].touchNext(readAhead)
-		}
 		turns := q.turns
 		q.offerToReady(e, now, budget)
 		if q.paused {
@@ -392,6 +385,8 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 		q.pass.at = key + 1
 		if q.pass.restart {
 			joined = q.startPass(b, l)
+		} else if refused >= scanAfter && !q.scan(now, budget) {
+			refused = 0
 		}
 	}
 	q.endPass()
@@ -530,6 +525,9 @@ func NewBudget(env loop.Env) *Budget {
 
 // Exhausted reports whether dispatch must yield to the loop.
 func (b *Budget) Exhausted() bool { return b.entries <= 0 }
+
+// yield ends the dispatch of this loop iteration, so that its deliveries are sent.
+func (b *Budget) yield() { b.entries = 0 }
 
 // countEntry charges one entry, however many cursors evaluate it.
 func (b *Budget) countEntry() { b.entries-- }
