@@ -130,6 +130,10 @@ step("a search is exported and moved, without a message that arrives later", asy
   await see(page, "11 found");
 
   await post(page, "messages/send", { destination: "haystack", text: '{"number":200}' });
+  // The queue's figures follow the message each second, and the search stays as it is.
+  await see(page, "31 enqueued");
+  for (let i = 0; i < 3; i++) await page.waitForResponse(/\/destination\?/);
+  await see(page, "Found 11 of 30 messages");
   const [download] = await Promise.all([page.waitForEvent("download"), follow(page, "Export")]);
   assert.equal(download.suggestedFilename(), "haystack.jsonl");
   const lines = (await text(await download.createReadStream())).trim().split("\n");

@@ -17,7 +17,8 @@ const followMs = 2000;
 
 /**
  * useSearch searches once, and again after each refresh. With null parameters it does not. After a
- * change of revision it searches again too, and shows the old result meanwhile.
+ * change of revision it searches again too, and shows the old result meanwhile. While the revision
+ * is "", the result stays as it is.
  */
 export function useSearch(params: SearchParams | null, broker: string, revision = ""): Search {
   const query = JSON.stringify(params);
@@ -46,7 +47,7 @@ export function useSearch(params: SearchParams | null, broker: string, revision 
   const newest = useRef(revision);
   newest.current = revision;
   const hasEnded = latest?.searched === searched && (latest.state === "done" || !!latest.error);
-  const isOutdated = hasEnded && revision !== searched;
+  const isOutdated = hasEnded && revision !== "" && revision !== searched;
   useEffect(() => {
     if (!isOutdated) return undefined;
     const timer = window.setTimeout(() => setSearched(newest.current), followMs);
