@@ -16,7 +16,8 @@ const claimTime = 250 * time.Millisecond
 type Visit struct {
 	Node     *Node
 	Began    time.Duration
-	Previous *Visit // nil for the first visit
+	LoggedIn time.Duration // when Node accepted the login; 0 if that was before Began
+	Previous *Visit        // nil for the first visit
 	// CutOff has the brokers that Node could not reach when the subscriber came, claimTime later, or
 	// when Node accepted its login.
 	CutOff []*Node
@@ -83,6 +84,7 @@ func (l *Ledger) noteLogin(n *Node, opened event.Event) {
 	for key, v := range l.visits {
 		if v.Node == n && v.awaitsLogin && strings.HasSuffix(opened.Text, " as "+key.ClientID) {
 			v.awaitsLogin = false
+			v.LoggedIn = l.w.now
 			v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...)
 		}
 	}
