@@ -528,7 +528,7 @@ func (q *Queue) ConsumersChanged() {
 }
 
 // rewindForConsumers rewinds every cursor except cause to the first entry that it refused with
-// WakeConsumers.
+// WakeConsumers. It also asks the gates again that have closed with WakeConsumers.
 func (q *Queue) rewindForConsumers(cause *Cursor) {
 	q.countChange()
 	for _, c := range q.cursors {
@@ -538,6 +538,9 @@ func (q *Queue) rewindForConsumers(cause *Cursor) {
 		for l, key := range c.rewindKeys {
 			c.rewindKeys[l] = noKey
 			c.rewindFrom(int8(l), key)
+		}
+		if c.block.Wake == message.WakeConsumers {
+			c.Ready()
 		}
 	}
 }

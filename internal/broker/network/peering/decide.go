@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/groups"
+	"hopwire/internal/broker/network/temps"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -53,7 +54,7 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	if n.p.drains.Holds(d, e.Message) {
 		return message.RefusedUntilConsumersChange(message.Draining)
 	}
-	if n.p.cfg.MonitorSplits && n.consumersMovedHere() {
+	if (n.p.cfg.MonitorSplits && n.consumersMovedHere()) || n.requesterMovedHere(d, e) {
 		return message.RefusedUntilConsumersChange(message.ConsumerMoved)
 	}
 	direction := groups.DirectionOf(d, n.sub, e)
@@ -183,6 +184,15 @@ func (n *subscription) consumersMovedHere() bool {
 	return ok && r.All(func(id message.ConsumerID) bool {
 		return n.p.consumers.Has(n.p.conns.ByID(id.Connection), id)
 	})
+}
+
+// requesterMovedHere reports whether a reply's requester has failed over to this broker, and the
+// subscription leads to the consumer that the requester has left behind. If the requester has moved
+// on again, the end of its connection here offers the reply to the subscription once more.
+func (n *subscription) requesterMovedHere(d *dest.Destination, e *queue.Entry) bool {
+	owner := d.Temp.Owner
+	return owner != nil && owner.Info.FailoverReconnect && temps.LeadsToOwner(n.sub, d.Name) &&
+		hasLocalConsumer(d, e.Message, e.RedeliveryCount(), true)
 }
 
 // isUnderway reports whether a message has a target, and so may take this route back even without

@@ -29,7 +29,8 @@ func (n *subscription) Gate(now time.Duration) message.Decision {
 	}
 	n.wakeIfDeserted() // The queue checks the gates after each change of its consumers.
 	if n.sub.Offloads && len(n.cursors) > 0 && n.cursors[0].dest.HasConsumersAnywhere() {
-		return message.RefusedUntilReady(message.NoDemand) // the messages are for that consumer
+		// The messages are for that consumer.
+		return message.RefusedUntilConsumersChange(message.NoDemand)
 	}
 	v := n.sub.Filter.Gate(now)
 	if v.Outcome == message.Deliver && !n.hasCapacity() {

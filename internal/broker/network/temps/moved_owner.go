@@ -33,7 +33,7 @@ func (t *Table) CheckOwner(d *dest.Destination, s *network.Subscription) {
 	if c == nil || t.checked[c] || c.ID != d.Name.TempOwner() || !c.FailsOver() {
 		return
 	}
-	if input, ok := c.Out.(inputWatcher); ok && leadsToOwner(s, d.Name) && t.isTrusted(s) {
+	if input, ok := c.Out.(inputWatcher); ok && LeadsToOwner(s, d.Name) && t.isTrusted(s) {
 		t.checked[c] = true
 		heard := input.WatchInput()
 		c.Out.Send(&message.KeepAliveInfo{ResponseRequired: true})

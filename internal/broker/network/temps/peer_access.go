@@ -119,7 +119,7 @@ func (t *Table) mayForward(d *dest.Destination, s *network.Subscription) bool {
 		// reply would have left the owner's route.
 		return false
 	}
-	return t.isEntitled(p, d) || (leadsToOwner(s, d.Name) && isOwnerMissing(d))
+	return t.isEntitled(p, d) || (LeadsToOwner(s, d.Name) && isOwnerMissing(d))
 }
 
 // offerWithheld offers the bridges the messages of a queue again, if Withholds has refused any.

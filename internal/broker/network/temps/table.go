@@ -228,7 +228,7 @@ func (t *Table) followConsumer(d *dest.Destination, gaveUp message.BrokerID,
 		path := s.Info.BrokerPath
 		// A peer that the owner has only passed gives it up, and may still lead to its real broker.
 		endsWhereGivenUp := s.Peer == gaveUp && len(path) == 1
-		if endsWhereGivenUp || peer == nil || !leadsToOwner(s, d.Name) {
+		if endsWhereGivenUp || peer == nil || !LeadsToOwner(s, d.Name) {
 			continue
 		}
 		if !mayHaveMoved && !t.isEntitled(subscriberOf(s), d) {
@@ -246,9 +246,9 @@ func (t *Table) followConsumer(d *dest.Destination, gaveUp message.BrokerID,
 	return false
 }
 
-// leadsToOwner reports whether a subscription stands for a consumer of the connection that has
+// LeadsToOwner reports whether a subscription stands for a consumer of the connection that has
 // created a temporary destination. Another connection's consumer does not keep it alive.
-func leadsToOwner(s *network.Subscription, temp message.Destination) bool {
+func LeadsToOwner(s *network.Subscription, temp message.Destination) bool {
 	consumers := s.Info.NetworkConsumerPath
 	return s.Info.Destination == temp && len(s.Info.BrokerPath) > 0 &&
 		len(consumers) > 0 && consumers[0].Connection == temp.TempOwner()
@@ -282,7 +282,7 @@ func (t *Table) RemoveWithdrawn(names []message.Destination) {
 
 func hasOwnersConsumer(d *dest.Destination) bool {
 	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
-		return leadsToOwner(b.Subscription(), d.Name)
+		return LeadsToOwner(b.Subscription(), d.Name)
 	})
 }
 
@@ -290,7 +290,7 @@ func hasOwnersConsumer(d *dest.Destination) bool {
 // and is needed again: the owner has reconnected to the same broker.
 func (t *Table) Restore(s *network.Subscription, perms *access.Permissions) {
 	name := s.Info.Destination
-	if name.IsTemp() && leadsToOwner(s, name) && !t.dests.Exists(name) &&
+	if name.IsTemp() && LeadsToOwner(s, name) && !t.dests.Exists(name) &&
 		perms.Check(access.Create, name) == nil {
 		t.StandInFor(name, s) // a listener of Created attaches the subscription
 	}
