@@ -14,10 +14,11 @@ const claimTime = 250 * time.Millisecond
 
 // Visit is the time that a durable subscriber spends with one broker, over any number of consumers.
 type Visit struct {
-	Node     *Node
-	Began    time.Duration
-	LoggedIn time.Duration // when Node accepted the login; 0 if that was before Began
-	Previous *Visit        // nil for the first visit
+	Node  *Node
+	Began time.Duration
+	// Executed is the latest time at which Node can have executed the subscribe.
+	Executed time.Duration
+	Previous *Visit // nil for the first visit
 	// CutOff has the brokers that Node could not reach when the subscriber came, claimTime later, or
 	// when Node accepted its login.
 	CutOff []*Node
@@ -64,6 +65,7 @@ func (l *Ledger) visit(key network.DurableKey, n *Node) *Visit {
 	n.lastVisit = l.w.now
 	v := &Visit{Node: n, Began: l.w.now, CutOff: l.w.cutOffFrom(n), HadFullDisk: n.limited,
 		Previous: l.visits[key], opened: l.w.now, awaitsLogin: true}
+	v.Executed = v.Began + l.w.opt.Latency + l.w.opt.Jitter
 	l.visits[key] = v
 	l.w.After(claimTime, func() { v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...) })
 	return v
@@ -84,7 +86,7 @@ func (l *Ledger) noteLogin(n *Node, opened event.Event) {
 	for key, v := range l.visits {
 		if v.Node == n && v.awaitsLogin && strings.HasSuffix(opened.Text, " as "+key.ClientID) {
 			v.awaitsLogin = false
-			v.LoggedIn = l.w.now
+			v.Executed = max(v.Executed, l.w.now)
 			v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...)
 		}
 	}

@@ -334,7 +334,7 @@ func (c countChecker) precedesSubscription(d *sim.Delivery) bool {
 			return false
 		}
 	}
-	return d.History.Origin.Sent-c.w.ClockLead() <= max(d.Visit.Began, d.Visit.LoggedIn)
+	return d.History.Origin.Sent-c.w.ClockLead() <= d.Visit.Executed
 }
 
 // harmChecker verifies that a client with maximumRedeliveries=0 would show each message that no
