@@ -138,6 +138,9 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 		return causeKey{absent: f.Absent}, true
 	case f.Absent != "" && f.Part == "bridge": // Both ends run, and each may report their link.
 		return linkKey(f.Broker, f.Absent, a.Findings), true
+	case isOfLink && reason == message.BridgeDown && a.isAbsent(f.WaitsFor.Subject):
+		// The peer may have left this link in order, and only another of its neighbours misses it.
+		return causeKey{absent: f.WaitsFor.Subject}, true
 	case isOfLink && (reason == message.BridgeDown || reason == message.RemoteSilent):
 		return linkKey(cmp.Or(f.WaitsFor.Broker, f.Broker), f.WaitsFor.Subject, a.Findings), true
 	case f.Part == "bridge" && (reason == message.DemandUnseen || reason == message.RemoteDenied),
@@ -159,6 +162,13 @@ func keyOf(f *Finding, a *NetworkAttention) (key causeKey, isShared bool) {
 		key.text = f.Text // Two full disks are two causes.
 	}
 	return key, false
+}
+
+// isAbsent reports whether a finding misses a broker, and that broker has not answered.
+func (a *NetworkAttention) isAbsent(broker string) bool {
+	misses := func(f Finding) bool { return f.Absent == broker }
+	return broker != "" && !slices.Contains(a.Brokers, broker) &&
+		slices.ContainsFunc(a.Findings, misses)
 }
 
 // loginPeer returns the other broker of a finding about a bridge's refused login, or "".
@@ -212,7 +222,8 @@ func linkKey(x, y string, all []Finding) causeKey {
 func (g *causeGroup) merge() MergedFinding {
 	// Only the broker that has stopped a connector knows why its links are down.
 	isStop := func(f Finding) bool { return f.Stopped != "" }
-	first := &g.ends[max(0, slices.IndexFunc(g.ends, isStop))]
+	missesAbsent := func(f Finding) bool { return f.Absent != "" && f.Absent == g.key.absent }
+	first := &g.ends[max(0, slices.IndexFunc(g.ends, isStop), slices.IndexFunc(g.ends, missesAbsent))]
 	m := MergedFinding{Finding: *first, Brokers: []string{first.Broker}}
 	m.Severity = g.listed[0].Severity
 	if len(g.ends)+len(g.heldUp) == 1 && (g.key.absent == "" || first.Farewell == nil) {
@@ -365,6 +376,7 @@ func (g *causeGroup) waiting() string {
 
 // blameAbsent turns the reports of an absent broker's peers into a finding about that broker.
 func (m *MergedFinding) blameAbsent(g *causeGroup) {
+	m.Absent = g.key.absent
 	_, m.Count = messagesByBroker(slices.Concat(g.ends, g.heldUp))
 	summary := m.Absent + " does not answer"
 	if m.AwayMs >= 1000 {
