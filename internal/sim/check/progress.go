@@ -117,12 +117,25 @@ func (p *progress) probe(queue message.Destination, healthy []*sim.Node) {
 
 func (p *progress) missingProbe() *Violation {
 	for _, h := range p.probes {
+		if !h.Confirmed && p.isFullOfStranded(place{h.At, h.Dest}) {
+			continue
+		}
 		if !h.Confirmed || (len(h.Deliveries) == 0 && !mayHaveGoneStatically(h)) {
 			return &Violation{Kind: Stalled, Text: fmt.Sprintf(
 				"a new message is not confirmed, or does not reach the consumer on %s: %s", p.At.Name(), h)}
 		}
 	}
 	return nil
+}
+
+// isFullOfStranded reports whether messages that may not go back, such as those of a static bridge,
+// have used up the user's storeLimit. The second reason is that of the sends which therefore wait.
+func (p *progress) isFullOfStranded(at place) bool {
+	backlogs, _ := p.remaining()
+	return slices.ContainsFunc(backlogs, func(b backlog) bool {
+		return b.place == at && p.classify(b) == "" &&
+			slices.Equal(b.waits, []message.Reason{message.ReplayOff, message.DestinationFull})
+	})
 }
 
 // mayHaveGoneStatically reports whether a static bridge may have taken a message. Such a bridge
