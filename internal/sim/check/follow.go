@@ -52,7 +52,36 @@ func (g gathering) mustFollow(m *message.Message, at *sim.Node, links directions
 		}
 		return links.mustReach(origin, n)
 	}
+	if !mayGoBack {
+		links = links.withoutSuppressed(at, g.At)
+	}
 	return at != g.At && links.drawsFrom(at, g.At, mayEnter, mayGoBack)
+}
+
+// withoutSuppressed returns the directions that remain if suppressDuplicateQueueSubscriptions keeps
+// only one route to a consumer, on each broker whose shortest route leads through the broker at.
+// The broker at never hears of the other routes of those brokers.
+func (all directions) withoutSuppressed(at, consumer *sim.Node) directions {
+	isReached, isBehind := map[*sim.Node]bool{consumer: true}, map[*sim.Node]bool{}
+	for hops, last := 1, []*sim.Node{consumer}; len(last) > 0; hops++ {
+		var next []*sim.Node
+		for _, x := range all {
+			if !slices.Contains(last, x.to) || isReached[x.from] || !isWithin(hops, x.ConsumerTTL) {
+				continue
+			}
+			next = append(next, x.from)
+			if x.to == at || isBehind[x.to] {
+				isBehind[x.from] = true
+			}
+		}
+		for _, n := range next {
+			isReached[n] = true
+		}
+		last = next
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(x direction) bool {
+		return isBehind[x.from] && x.SuppressDuplicateQueueSubscriptions && !x.Routes()
+	})
 }
 
 // demandAt is a broker that a consumer's advisories have reached. isRoute says whether all links on

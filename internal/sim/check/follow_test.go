@@ -66,6 +66,34 @@ func TestDemandIsJudgedAsIfEachPathWereTried(t *testing.T) {
 	}
 }
 
+// The consumer is on broker 0 of a ring, and the message on broker 2 may not go back to broker 1.
+func TestSuppressionHidesOnlyThePathsOfBrokersThatRouteThroughTheMessage(t *testing.T) {
+	for _, c := range []struct {
+		brokers           int
+		suppresses, draws bool
+	}{
+		{brokers: 5, suppresses: true, draws: true},  // broker 3 prefers broker 4
+		{brokers: 6, suppresses: true, draws: false}, // broker 3 may keep either route
+		{brokers: 7, suppresses: true, draws: false}, // broker 3 prefers broker 2
+		{brokers: 7, suppresses: false, draws: true},
+	} {
+		nodes := newNodes(c.brokers)
+		o := &options.Options{ConsumerTTL: 10, SuppressDuplicateQueueSubscriptions: c.suppresses}
+		var ring directions
+		for i, n := range nodes {
+			next := nodes[(i+1)%len(nodes)]
+			ring = append(ring, direction{from: n, to: next, Options: o},
+				direction{from: next, to: n, Options: o})
+		}
+		consumer, at := nodes[0], nodes[2]
+		mayEnter := func(n *sim.Node) bool { return n != nodes[1] }
+		got := ring.withoutSuppressed(at, consumer).drawsFrom(at, consumer, mayEnter, false)
+		if got != c.draws {
+			t.Errorf("%+v: drawsFrom = %t", c, got)
+		}
+	}
+}
+
 // This mesh has more than 10^30 paths.
 func TestADenseMeshThatReachesNoConsumerIsJudged(t *testing.T) {
 	nodes := newNodes(32)
