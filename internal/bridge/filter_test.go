@@ -347,3 +347,5 @@ func TestDecidingForANeighbourAllocatesNothing(t *testing.T) {
 }
 
 func (candidate) OriginReaches(*network.Channel) (reaches, isSuccessor bool) { return false, false }
+
+func (candidate) GroupPrefers(_, _ message.ConsumerID) bool { return false }

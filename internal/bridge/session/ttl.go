@@ -139,7 +139,8 @@ func (d *demandSub) hasSaferRival(c network.Candidate) bool {
 			isSafer := !x.goesBack(m) && (x.described.Routed || (isTooLong && !x.isTooLongFor(m)))
 			isWorse := isDeadEnd || (prefersReplay && x.goesBack(m))
 			isSafer = isSafer || (isWorse && !x.isDeadEndFor(m))
-			if isSafer && (!keepsBroker || x.consumersBroker() == d.consumersBroker()) && x.mayTake(c) {
+			mayReplace := !keepsBroker || x.consumersBroker() == d.consumersBroker()
+			if isSafer && mayReplace && x.mayTake(c) && !c.GroupPrefers(d.id, x.id) {
 				return true
 			}
 		}

@@ -203,6 +203,9 @@ type Candidate interface {
 	// isSuccessor means that the peer has replaced the origin. The crossing then counts as a replay,
 	// and the local consumers are not considered.
 	OriginReaches(c *Channel) (reaches, isSuccessor bool)
+	// GroupPrefers reports whether the message's group keeps it from the subscription rival, because
+	// the subscription own can take it to a consumer for which the group's order holds.
+	GroupPrefers(own, rival message.ConsumerID) bool
 	// Replay returns the replay and rate settings of the destination's policy.
 	Replay() Replay
 }

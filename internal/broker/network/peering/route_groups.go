@@ -44,6 +44,27 @@ func (n *subscription) LeavesGroup(d *dest.Destination, group string,
 	return n.p.consumers.KeepsGroup(d, group, openedAt, leftAt)
 }
 
+// GroupPrefers implements network.Candidate. With roamingClients or an explicit lease, package
+// groups refuses an outsider each message that a route to an owner may carry. If that route left
+// the message to the outsider, neither would take it.
+func (k *candidate) GroupPrefers(own, rival message.ConsumerID) bool {
+	p, d := k.p, k.dest
+	if k.m.GroupID == "" || !d.LeasesGroups() || d.LeasesGroupsByDefault() {
+		return false
+	}
+	route, other := p.subs.byID[own], p.subs.byID[rival]
+	if route == nil || other == nil || p.leadsToOwners(d, other.sub) {
+		return false
+	}
+	if hasLocalConsumer(d, k.m, k.redelivery, true) {
+		return false // The local consumer takes the message, which is safer than either path.
+	}
+	// This is the test of MayCarry, which cannot be called here because it would overwrite k.
+	asOwned := candidate{p: p, dest: d, m: k.m, redelivery: k.redelivery, arrived: k.arrived,
+		now: k.now, kind: toAnyOwner, underway: true}
+	return asOwned.mayTakeRoute(route.sub)
+}
+
 func (k *candidate) mayTakeRoute(s *network.Subscription) bool {
 	if !k.p.leadsToOwners(k.dest, s) || (message.Visited(k.m.BrokerPath, s.Peer) && !k.mayReturn(s)) {
 		return false
