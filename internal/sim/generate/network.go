@@ -27,9 +27,11 @@ func (g *generator) network() {
 			options = g.brokerOptions()
 		}
 		own := options + g.scheduler() + g.roaming() + g.keepConsumed()
+		isActiveMQ := g.has(ActiveMQ) && name == activeMQ
 		g.configurations[name] = fmt.Sprint(g.members(name, activeMQ)+when(g.Hubs, "hubLinks=1"),
-			own+g.prioritize(name, own+g.virtual(name == fed)),
-			when(g.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", g.millis(5, 900, 900)),
+			// Without the option activemq, reconfigure would migrate the broker to Hopwire.
+			own+g.prioritize(name, own+when(isActiveMQ, "activemq")+g.virtual(name == fed)),
+			when(isActiveMQ, "activemq forgets ackLag=%v", g.millis(5, 900, 900)),
 			g.virtual(name == fed), g.filePolicy())
 		g.add("broker %s%s%s", name, g.permissions(name), g.configurations[name])
 	}
