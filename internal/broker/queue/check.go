@@ -157,6 +157,13 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 			v = inOrder
 		}
 	}
+	if v.Reason == message.RateLimit && !q.hasTimedRetry(c, p) {
+		// Other entries may have used up the rate limit since this entry was refused. The limit then
+		// hides the subscriber's own reason, whose trigger must cover the entry.
+		if afterLimit := q.decide(c, e, v.At); afterLimit.Wake == message.WakeConsumers {
+			v = afterLimit
+		}
+	}
 	if v.Wake == message.WakeConsumers && *q.rewindKey(c, e, v) > e.key && q.order != nil {
 		// The subscriber is asked before the Order, so a reason that it has found since then hides that
 		// a local consumer owns the group. The group's own trigger must then cover the entry.
