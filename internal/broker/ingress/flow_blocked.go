@@ -253,9 +253,7 @@ func (s *Send) beginWait() {
 func (s *Send) endWait() {
 	s.countWaiting(-1)
 	s.in.setPending(s, false)
-	if s.wait.blocked != nil {
-		s.blockedFor += s.in.rt.Mono() - s.wait.since
-	}
+	s.waited += s.in.rt.Mono() - s.wait.since
 	if rt, w := s.in.rt, s.wait; w.blocked != nil && rt.Trace.Follows(s.Message) {
 		rt.Trace.Unblock(s.Message, s.traced(trace.Blocked, w.firstReason, ""), rt.Mono()-w.since)
 	}

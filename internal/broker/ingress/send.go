@@ -32,11 +32,11 @@ type Send struct {
 	internal bool
 	purpose  Purpose
 
-	step       int
-	wait       *wait // non-nil while the send waits in a step
-	unsafe     int   // stored copies that are neither durable nor consumed
-	answered   bool
-	blockedFor time.Duration // by flow control
+	step     int
+	wait     *wait // non-nil while the send waits in a step
+	unsafe   int   // stored copies that are neither durable nor consumed
+	answered bool
+	waited   time.Duration // in all steps so far
 
 	key           message.DedupKey // of a peer's message
 	pathHash      uint32           // of a peer's message to a queue
@@ -354,11 +354,11 @@ func (s *Send) Await(e *queue.Entry) {
 // IsForwardTo implements dest.Forward.
 func (s *Send) IsForwardTo(name message.Destination) bool { return s.Peer != nil && s.Name == name }
 
-// BlockedFor returns how long at least flow control has blocked the send. It leaves a margin for a
-// stale reading of the clock, and for drift.
-func (s *Send) BlockedFor() time.Duration {
+// Waited returns how long at least the send has waited on this broker, for example for space or for
+// a read of the store. It leaves a margin for a stale reading of the clock, and for drift.
+func (s *Send) Waited() time.Duration {
 	const margin = 250 * time.Millisecond
-	return max(0, s.blockedFor-s.blockedFor/1000-margin)
+	return max(0, s.waited-s.waited/1000-margin)
 }
 
 // MessageAge implements dest.Aged.

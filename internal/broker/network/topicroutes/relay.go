@@ -26,7 +26,7 @@ func (r *Router) Relay(topic *dest.Destination, s *ingress.Send) (passing bool) 
 	}
 	past, hasPast := network.SentPublication(s.Message)
 	if hasPast {
-		s.Age = past.Time + s.BlockedFor()
+		s.Age = past.Time + s.Waited()
 	}
 	a := addressed{to: network.Targets(s.Message), findsLate: past.Known != ""}
 	mayFindLate := a.findsLate && len(topic.PeerBindings) > 0
