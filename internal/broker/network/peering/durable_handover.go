@@ -98,7 +98,7 @@ func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 
 // HandOver implements sessions.Handovers.
 func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID,
-	id store.DestID, key int64, settled func(error)) (stop func(), err error) {
+	id store.DestID, key int64, wasRefused bool, settled func(error)) (stop func(), err error) {
 	if from.HandingOver() {
 		from.Bridge.Close("its subscriber has moved")
 	}
@@ -108,12 +108,18 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 	if !via.Forwards(path[0]) {
 		path = p.forwardPath(path)
 	}
+	topic := from.Dest.Name
+	if wasRefused || !via.Carries(path[0], topic) {
+		if other := p.pathForTopic(via, path, topic); other != nil {
+			path = other
+		}
+	}
 	p.handovers++
-	h := &remoteHandover{p: p, via: via, path: path, settled: settled,
+	h := &remoteHandover{p: p, via: via, topic: topic, path: path, settled: settled,
 		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 	// Keep advertising the subscriber, so that peers still forward the messages that they hold for it.
-	info := &message.ConsumerInfo{ID: h.id, Destination: from.Dest.Name, ClientID: from.Key.ClientID,
+	info := &message.ConsumerInfo{ID: h.id, Destination: topic, ClientID: from.Key.ClientID,
 		SubscriptionName: from.Key.Name, PrefetchSize: handoverMessages}
 	return h.stop, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
 		Hopwire: true, Successor: h.to.Value})
@@ -123,10 +129,31 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 // path itself if none is known. The request for the handover may have travelled against the
 // direction of a one-way bridge.
 func (p *Peering) forwardPath(path []message.BrokerID) []message.BrokerID {
+	isForTopic := func(s *network.Subscription) bool { return s.Info.Destination.IsTopic() }
+	if best := p.advertisedPath(path[len(path)-1], isForTopic); best != nil {
+		return best
+	}
+	return path
+}
+
+// pathForTopic returns the shortest path on which bridges forward a topic to the last broker of
+// path, or nil if none is known. The request for the handover takes the fastest path, and a
+// connector on that path may exclude the topic.
+func (p *Peering) pathForTopic(via *roaming.Network, path []message.BrokerID,
+	topic message.Destination) []message.BrokerID {
+	return p.advertisedPath(path[len(path)-1], func(s *network.Subscription) bool {
+		return s.Info.Destination == topic && via.Carries(s.Peer, topic)
+	})
+}
+
+// advertisedPath returns the shortest path to a broker among those of the selected network
+// subscriptions, or nil.
+func (p *Peering) advertisedPath(to message.BrokerID,
+	selects func(*network.Subscription) bool) []message.BrokerID {
 	var best []message.BrokerID
 	for _, n := range p.subs.byID {
 		known := n.sub.Info.BrokerPath
-		if !n.sub.Info.Destination.IsTopic() || n.sub.ConsumersBroker() != path[len(path)-1] {
+		if n.sub.ConsumersBroker() != to || !selects(n.sub) {
 			continue
 		}
 		// The order of the map must not matter.
@@ -134,9 +161,6 @@ func (p *Peering) forwardPath(path []message.BrokerID) []message.BrokerID {
 		if len(known) > 0 && (best == nil || isBetter) {
 			best = known
 		}
-	}
-	if best == nil {
-		return path
 	}
 	best = slices.Clone(best)
 	slices.Reverse(best)
@@ -148,6 +172,7 @@ type remoteHandover struct {
 	p       *Peering
 	via     *roaming.Network
 	id, to  message.ConsumerID
+	topic   message.Destination // of the subscription; it may be a pattern
 	path    []message.BrokerID
 	settled func(error)
 	bytes   int64 // the size of the messages in flight
@@ -175,6 +200,24 @@ func (p *Peering) offerRefused(l *channels.Link) {
 	}
 }
 
+// rerouteRefusing is called when a network subscription for a destination has opened. Its path may
+// carry the messages that a handover's path refuses.
+func (p *Peering) rerouteRefusing(d message.Destination) {
+	for _, h := range p.refusing {
+		if h.topic == d {
+			h.reroute()
+		}
+	}
+}
+
+// reroute ends the handover if its first link does not carry the topic, and another path does. The
+// successor's next pull starts a handover on that path.
+func (h *remoteHandover) reroute() {
+	if !h.via.Carries(h.path[0], h.topic) && h.p.pathForTopic(h.via, h.path, h.topic) != nil {
+		h.Closed("only another path carries the topic")
+	}
+}
+
 // Closed implements network.Closer.
 func (h *remoteHandover) Closed(why string) {
 	h.p.rt.Soon(func() { h.settled(message.Errorf(message.Unavailable, "%s", why)) })
@@ -189,6 +232,7 @@ func (h *remoteHandover) Decide(c network.Candidate) message.Decision {
 		if !h.hasRefused {
 			h.hasRefused = true
 			h.p.refusing = append(h.p.refusing, h)
+			h.reroute()
 		}
 		return message.Refused(why)
 	}

@@ -105,6 +105,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	}
 	n.attachMembers()
 	p.topics.RoutesChanged(s.Info.Destination)
+	p.rerouteRefusing(s.Info.Destination)
 	if s.Offloads {
 		return nil
 	}

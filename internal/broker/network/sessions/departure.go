@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -29,9 +30,10 @@ const (
 // Handovers moves the messages of a durable subscription to its successor.
 type Handovers interface {
 	// HandOver forwards the messages of from along a path until stop is called. It calls settled for
-	// each message, in an event of its own. After an error the caller must call stop.
+	// each message, in an event of its own. After an error the caller must call stop. If wasRefused is
+	// set, or the first link does not carry the topic, it prefers a path that is known to carry it.
 	HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
-		key int64, settled func(error)) (stop func(), err error)
+		key int64, wasRefused bool, settled func(error)) (stop func(), err error)
 	// HandOverLocally moves the messages of from within the broker, until from.EndDiversion. It calls
 	// emptied during the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
@@ -55,6 +57,9 @@ type departure struct {
 	isEnding  bool       // the session is frozen, and ends when it is empty
 	// expectsPull means that the successor is about to take the messages, or is taking them.
 	expectsPull bool
+	// wasRefused means that another broker has refused a message of the last handover, which took the
+	// path of the pull. A connector further along that path may exclude the topic.
+	wasRefused bool
 
 	asked      bool // a claim has asked whether the session may end, and no pull has come since
 	answered   bool // the successor has sent its own claim since that claim
@@ -299,7 +304,7 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 			continue
 		}
 		stop, err := s.t.handovers.HandOver(durable, s.t.network, d.to.Path, to.ID, to.Key,
-			func(err error) { d.settled(durable, err) })
+			d.wasRefused, func(err error) { d.settled(durable, err) })
 		if err != nil {
 			return false
 		}
@@ -310,6 +315,9 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 
 func (d *departure) settled(durable *dest.Durable, err error) {
 	if err != nil {
+		// The other path may fail too, so the handovers take the two paths in turn.
+		_, isRefusal := errors.AsType[*message.Throwable](err)
+		d.wasRefused = isRefusal && !d.wasRefused
 		d.handoverFailed()
 		return
 	}
