@@ -20,6 +20,7 @@ const (
 
 	Orphaned Allowance = "left over: its peer died just after a change, or a second disk was lost"
 	CopyLeft Allowance = "left over: roamingClients was turned off beside a copy of its subscription"
+	NoWayOn  Allowance = "left over: no path to its subscriber passes the TTLs and lists"
 
 	ReleasedInDoubt  Allowance = "twice: inDoubtTimeout released it"
 	ForwardedAhead   Allowance = "twice: a broker with forwardAhead ended"

@@ -83,6 +83,7 @@ func (m *Monitor) Settle(o SettleOptions) {
 		m.probe(o.Probe)
 	}
 	m.await(m.unsettledGroup)
+	m.countNoWayOn()
 	for _, c := range m.checkers {
 		c.poll()
 		c.end()
@@ -164,7 +165,7 @@ func (m *Monitor) remaining() (backlogs []backlog, other string) {
 			other = "a branch stays prepared on " + n.Name()
 		}
 		for _, s := range status.Subscriptions {
-			if s.Size > 0 && m.mesh.mayLeave(n, &s) == "" {
+			if s.Size > 0 && m.mesh.mayLeave(n, &s) == "" && !m.hasNoWayOn(n, &s) {
 				other = fmt.Sprintf("subscription %s on %s keeps %s", s.Name, n.Name(),
 					plural.Of(s.Size, "message"))
 			}
