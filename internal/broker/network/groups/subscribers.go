@@ -28,6 +28,8 @@ type Route interface {
 	// MayCarry reports whether the route can take an entry, now or later, if its consumers own the
 	// group.
 	MayCarry(d *dest.Destination, e *queue.Entry) bool
+	// NeedsOwner reports whether the route refuses an entry for as long as the entry's group is free.
+	NeedsOwner(d *dest.Destination, e *queue.Entry) bool
 	// UpdateGrouping sets Ungrouped and YieldsGroups of the route's cursor in a queue.
 	UpdateGrouping(d *dest.Destination, c *queue.Cursor)
 	// LeavesGroup returns the result of consumer.Manager.KeepsGroup.
@@ -187,6 +189,16 @@ func (o *order) anyInsiderMayTake(e *queue.Entry) bool {
 	}
 	return slices.ContainsFunc(o.dest.Queue.Cursors(), func(c *queue.Cursor) bool {
 		return !o.isOutsider(c) && o.mayTake(c, e)
+	})
+}
+
+// anyInsiderMayOpen is like anyInsiderMayTake, for an entry whose group is free.
+func (o *order) anyInsiderMayOpen(e *queue.Entry) bool {
+	return slices.ContainsFunc(o.dest.Queue.Cursors(), func(c *queue.Cursor) bool {
+		if o.isOutsider(c) || !o.mayTake(c, e) {
+			return false
+		}
+		return !c.Network || !c.Sub.(Route).NeedsOwner(o.dest, e)
 	})
 }
 

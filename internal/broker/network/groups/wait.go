@@ -41,10 +41,17 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	// By default, an outsider competes for free groups, and the queue then keeps them with it.
 	isRival := o.isOutsider(c) && o.hasOwners && o.anyInsiderMayTake(e)
 	switch {
-	case isRival && !o.isDefault:
+	case isRival && !o.isDefault && (o.ownerOf(g, e) != "" || o.anyInsiderMayOpen(e)):
 		return wait{cause: forOwner}
 	case o.scan != nil, o.hasAnnouncedStop: // once a stop is announced, the entry must stay here
 		return wait{cause: forStore}
+	case isRival && !o.isDefault:
+		// The routes would carry the entry only to an owner. If a census finds none, only an outsider
+		// can take the entry.
+		if g == nil || o.needsCensus(g, e, "") {
+			return wait{cause: forCensus}
+		}
+		return o.waitInQueue(c, p, choosesOwner)
 	case o.isCalm, o.isOutsider(c) && (!isRival || o.hasGoneToOutsider(e)):
 		return o.waitInQueue(c, p, choosesOwner)
 	case g == nil:

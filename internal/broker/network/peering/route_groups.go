@@ -38,6 +38,16 @@ func (n *subscription) MayCarry(d *dest.Destination, e *queue.Entry) bool {
 	return n.candidateOf(d, e, now, toAnyOwner).mayTakeRoute(n.sub)
 }
 
+// NeedsOwner implements groups.Route. A message follows its group's owner even toward a broker that
+// it has visited. Without an owner, the message takes that path only as a replay.
+func (n *subscription) NeedsOwner(d *dest.Destination, e *queue.Entry) bool {
+	if len(e.Message.BrokerPath) == 0 {
+		return false
+	}
+	k := n.candidateOf(d, e, n.p.rt.Mono(), fromPeer)
+	return !k.mayReturn(n.sub) && n.sub.Filter.Decide(k).Reason == message.ReplayOff
+}
+
 // LeavesGroup implements groups.Route.
 func (n *subscription) LeavesGroup(d *dest.Destination, group string,
 	openedAt, leftAt time.Duration) bool {
