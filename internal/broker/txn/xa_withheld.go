@@ -3,6 +3,7 @@ package txn
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
@@ -59,9 +60,13 @@ func (tx *Tx) readWithheld(refs []store.AckRef, visit func(store.AckRef, *messag
 	request := store.PageRequest{Dest: first.Dest, From: first.Seq, To: refs[n-1].Seq + 1,
 		Count: identifyEntries, Bytes: readBytes}
 	m.journal.ReadPage(request, func(page []store.Stored, err error) {
-		if err != nil { // the branch can be completed all the same
+		if err != nil {
 			m.rt.Emit(event.Event{Kind: event.StoreProblem, Text: "cannot read the messages that " +
 				tx.id.String() + " has acknowledged: " + err.Error()})
+		}
+		if err != nil && !m.rt.Stopping() { // A commit deletes them, so this is the last chance.
+			m.rt.After(time.Second, func() { tx.readWithheld(refs, visit, done) })
+			return
 		}
 		if err != nil || len(page) == 0 {
 			tx.readWithheld(refs[n:], visit, done)
