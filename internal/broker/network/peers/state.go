@@ -199,6 +199,9 @@ func (d *Directory) forget(r *row) {
 
 // ChannelOpened records a link to a Hopwire peer. isTrusted is channels.Link.Trusted.
 func (d *Directory) ChannelOpened(peer message.BrokerID, name string, isTrusted bool) {
+	if d.rt.Roaming && isTrusted && d.State(peer) != network.PeerLinked {
+		defer d.replaceAwayNamesakes(peer, name)
+	}
 	isNew := !d.Counts(peer)
 	if isNew {
 		defer d.replaceNamesake(d.lastByName[name], peer, isTrusted)
@@ -258,6 +261,22 @@ func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrust
 	case d.rt.Roaming: // the other's subscriptions would be adopted, and no start would wait for it
 	default:
 		d.forgetForUntrusted(earlier)
+	}
+}
+
+// replaceAwayNamesakes ends the peers that are away and have the name of a trusted peer that has
+// linked. With roamingClients, brokers have different names. Such a peer is left over if its
+// successor came while its link seemed alive, and this broker ended before that link did.
+func (d *Directory) replaceAwayNamesakes(peer message.BrokerID, name string) {
+	var away []message.BrokerID
+	for id, r := range d.rows {
+		if r.Name == name && r.state() == network.PeerAway {
+			away = append(away, id)
+		}
+	}
+	slices.Sort(away)
+	for _, id := range away {
+		d.replaceNamesake(d.rows[id], peer, true)
 	}
 }
 
