@@ -47,20 +47,38 @@ func (n *Node) readDisk(ofConsumed bool) (all []Backlog) {
 		if isKept != ofConsumed {
 			continue
 		}
-		b := Backlog{Destination: cmp.Or(queue, h.Destination), Subscription: h.Subscription}
-		for band := range h.AllBands() {
-			page, err := n.disk.store.Page(store.PageRequest{Dest: h.ID, From: band.Head,
-				To: band.Reserved, Count: math.MaxInt32, Bytes: math.MaxInt64})
-			if err != nil {
-				panic(err)
-			}
-			for _, stored := range page {
-				if stored.Message != nil {
-					b.Messages = append(b.Messages, stored.Message)
-				}
+		all = append(all, Backlog{Destination: cmp.Or(queue, h.Destination),
+			Subscription: h.Subscription, Messages: n.readMessages(h)})
+	}
+	return all
+}
+
+// preparedSends returns the messages that the prepared XA branches on the broker's disk have sent.
+func (n *Node) preparedSends() (all []*message.Message) {
+	headers, err := n.disk.store.Headers()
+	if err != nil {
+		panic(err)
+	}
+	for i := range headers {
+		if h := &headers[i]; record.RoleOf(h) == record.RolePrepared {
+			all = append(all, n.readMessages(h)...)
+		}
+	}
+	return all
+}
+
+func (n *Node) readMessages(h *store.Header) (all []*message.Message) {
+	for band := range h.AllBands() {
+		page, err := n.disk.store.Page(store.PageRequest{Dest: h.ID, From: band.Head,
+			To: band.Reserved, Count: math.MaxInt32, Bytes: math.MaxInt64})
+		if err != nil {
+			panic(err)
+		}
+		for _, stored := range page {
+			if stored.Message != nil {
+				all = append(all, stored.Message)
 			}
 		}
-		all = append(all, b)
 	}
 	return all
 }

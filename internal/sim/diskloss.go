@@ -29,6 +29,12 @@ func (n *Node) loseDisk() {
 	for _, h := range ledger.historiesIn(loss.Backlogs) {
 		h.OnLostDisk = true
 	}
+	// A transaction manager takes a prepared branch that its broker no longer knows for committed.
+	for _, m := range n.preparedSends() {
+		if h := ledger.sends[m.ID]; h != nil {
+			h.OnLostDisk = true
+		}
+	}
 }
 
 // historiesIn returns the history of each message of some backlogs that an application has sent.
