@@ -102,6 +102,7 @@ func (c *Client) Reconnect(n *Node) bool {
 	c.unconfirmed = nil
 	for _, u := range again {
 		u.history.Resent = true
+		u.history.ResentTo, u.history.ResentAt = n, c.w.now
 		if n != u.history.At {
 			u.history.ResentElsewhere = true
 		}

@@ -31,6 +31,9 @@ type History struct {
 	Finals      int  // how often it was consumed durably
 	Resent      bool // its producer sent it again
 	ResentLate  bool // it did so after the message had been dispatched or forwarded
+	// ResentTo is the broker of the last resend, and ResentAt is the time of that resend.
+	ResentTo *Node
+	ResentAt time.Duration
 	// ResentElsewhere means that it did so on another broker than At.
 	ResentElsewhere bool
 	// AfterFailover means that it reached a broker soon after its client had failed over to it, and

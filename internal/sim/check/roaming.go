@@ -185,10 +185,17 @@ func (m *mesh) mayMiss(h *sim.History) Allowance {
 	if m == nil {
 		return ""
 	}
-	if informed, ok := m.informed[birth{h.At, h.At.BornBefore(h.Sent)}]; !ok || h.Sent < informed {
+	if m.wasUninformed(h.At, h.Sent) || (h.Resent && m.wasUninformed(h.ResentTo, h.ResentAt)) {
 		return UnknownSubscriber
 	}
 	return ""
+}
+
+// wasUninformed reports whether a broker had a new or restored store at some time, and may not have
+// heard of all subscriptions yet.
+func (m *mesh) wasUninformed(n *sim.Node, at time.Duration) bool {
+	informed, ok := m.informed[birth{n, n.BornBefore(at)}]
+	return !ok || at < informed
 }
 
 // mayLeave returns why a broker's subscription may keep messages for the operator to remove, or "".
