@@ -183,6 +183,7 @@ func (s *subscriber) isStillClaimed(cl *claim) bool {
 func (s *subscriber) succeed(cl *claim, resumed bool) {
 	s.header.Expiry = Never
 	s.contested = cl.contested || cl.lost
+	s.markUndecided()
 	s.delivered = nil
 	s.used = s.t.rt.Mono()
 	if cl.Namesake != nil {

@@ -116,6 +116,7 @@ func (s *subscriber) markedMessages() *audit.Digest {
 		return marked
 	}
 	s.history.hasOwnMarks = s.conn == nil
+	s.markUndecided()
 	d.Dest.Queue.EachPending(func(e *queue.Entry) bool {
 		if e.RedeliveryCount() > 0 {
 			marked.Keep(&e.Message.ID, e.Message.Destination.Name)
@@ -123,6 +124,22 @@ func (s *subscriber) markedMessages() *audit.Digest {
 		return marked.Runs() < maxMarkedRuns
 	})
 	return marked
+}
+
+// markUndecided adds to the marked messages those that a transaction still holds after their
+// consumer has closed, such as a prepared XA branch. The subscriber has seen these messages, but
+// they are neither in the history nor pending.
+func (s *subscriber) markUndecided() {
+	d := s.durable(s.durableKey.Name)
+	if d == nil || d.InUse() {
+		return
+	}
+	d.Dest.Queue.EachHeld(func(e *queue.Entry) {
+		m := e.Message
+		if seq, wasDelivered := s.delivered[unfinishedOf(m)]; wasDelivered && seq == e.Seq {
+			s.history.marked.Keep(&m.ID, m.Destination.Name)
+		}
+	})
 }
 
 // Postponed implements dest.History.
