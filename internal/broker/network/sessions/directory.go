@@ -100,6 +100,10 @@ type peerEntry struct {
 	heard     bool              // the neighbour has listed its sessions since this broker started
 	listings  map[*listing]bool // false until the current list of sessions repeats the listing
 
+	// lastReached is when the neighbour could last receive a message before its latest absence, in ms
+	// since the epoch. It is set from the neighbour's return to the end of its list, and else 0.
+	lastReached int64
+
 	listNumber uint64         // the serial number of the current list
 	listLink   *channels.Link // the link of the current list, until that list ends
 }
@@ -119,6 +123,8 @@ type listing struct {
 	Taken bool `json:"taken,omitempty"`
 	// Fed means that the kept messages have been copied into the shared subscription Group here.
 	Fed bool `json:"fed,omitempty"`
+	// lastReached is the neighbour's lastReached at the return that has made the listing Forgotten.
+	lastReached int64
 	// Forgotten means that the neighbour has returned with an older store, which lacks the
 	// subscription.
 	Forgotten bool `json:"forgotten,omitempty"`
@@ -462,6 +468,9 @@ func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMa
 		}
 		return
 	}
+	if p.Lost != 0 && !m.Ends { // any mark ends the absence, even one that precedes the list
+		p.lastReached = d.t.rt.Wall() - d.sinceLost(p).Milliseconds()
+	}
 	if m.Begins {
 		p.listNumber = m.Number
 		p.listLink = link
@@ -469,6 +478,7 @@ func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMa
 		d.adoptForgotten(peer, m)
 	} else if m.Ends {
 		p.listLink = nil
+		p.lastReached = 0
 	}
 	p.isListing = m.Begins || (p.isListing && !m.Ends)
 	if !m.Ends {

@@ -139,6 +139,7 @@ func (d *directory) adoptForgotten(peer message.BrokerID, m *listMark) {
 		}
 		if hasRestarted && isNewer && !l.Forgotten {
 			l.Forgotten = true
+			l.lastReached = p.lastReached
 			d.putListing(l)
 		}
 		hasForgotten = hasForgotten || l.Forgotten

@@ -148,7 +148,7 @@ func (t *table) newKeptState(l *listing) *sessionState {
 	st.Expiry = Never
 	st.Owner = l.Owner
 	st.Marks = true
-	st.Lost = t.directory.sinceLost(l.peer)
+	st.Lost = t.directory.sinceReached(l)
 	if !l.Forgotten {
 		st.For = l.peer
 	}
@@ -448,7 +448,7 @@ func (s *session) copyKept(backlogs []backlog) {
 func (s *session) fillCopy(l *listing) {
 	d := &s.t.directory
 	to := l.copy
-	k := dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost}
+	k := dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.lostAt(l)}
 	k.Copied = func() {
 		// A crash before this write repeats the copy.
 		s.t.journal.WhenAllDurable(func() {
@@ -462,9 +462,25 @@ func (s *session) fillCopy(l *listing) {
 	to.CopyBacklog(k)
 }
 
-// sinceLost returns the time since a neighbour could last receive a message through this broker.
-func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
-	p := d.peer(peer)
+// lostAt returns when the link to a kept listing's neighbour ended, in ms since the epoch. A
+// neighbour that has forgotten the listing is linked again. If the start of its absence is unknown,
+// it may have received any message so far.
+func (d *directory) lostAt(l *listing) int64 {
+	return cmp.Or(d.peer(l.peer).Lost, l.lastReached, d.t.rt.Wall())
+}
+
+// sinceReached returns the time since a kept listing's subscription could last receive a message
+// through this broker.
+func (d *directory) sinceReached(l *listing) time.Duration {
+	if p := d.peer(l.peer); p.Lost != 0 {
+		return d.sinceLost(p)
+	}
+	return max(0, time.Duration(d.t.rt.Wall()-d.lostAt(l))*time.Millisecond)
+}
+
+// sinceLost returns the time since an absent neighbour could last receive a message through this
+// broker.
+func (d *directory) sinceLost(p *peerEntry) time.Duration {
 	since := time.Duration(d.t.rt.Wall()-p.Lost) * time.Millisecond
 	if !p.heard { // the neighbour may have run for as long as this broker was down
 		since = min(since, d.t.rt.Mono()-d.t.rt.Started)

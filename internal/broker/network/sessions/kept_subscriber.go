@@ -78,7 +78,7 @@ func (s *subscriber) mayHaveFed(l *listing) bool {
 			return true
 		}
 	}
-	return s.header.LeftAt != 0 && s.header.LeftAt <= s.t.directory.peer(l.peer).Lost
+	return s.header.LeftAt != 0 && s.header.LeftAt <= s.t.directory.lostAt(l)
 }
 
 func (s *subscriber) adoptOffline(cl *claim, latest *sessionState, resumed bool) {
