@@ -101,7 +101,7 @@ func (s *subscriber) judge(c *roaming.Claim, from roaming.Route, answered func()
 func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func()) {
 	// A successor that has subscribed before this claim may have received the same messages directly.
 	// Otherwise it can get them only by a handover, which SubscriberLeft records.
-	if !s.header.left() && c.State == roaming.Connecting && !s.contested {
+	if !s.header.left() && c.State == roaming.Connecting && !s.contested && !s.hasMissedMove(c) {
 		for _, sub := range s.durableSubscriptions() {
 			// Leave the parts out: they have copies of what the successor gets from an earlier source.
 			if d := s.durable(sub.Durable); d != nil {
@@ -116,6 +116,18 @@ func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func())
 		s.sendState(st, to)
 		answered()
 	})
+}
+
+// hasMissedMove reports whether a neighbour has listed a connect of the subscriber that is later
+// than this session's connect, and earlier than a claim.
+func (s *subscriber) hasMissedMove(c *roaming.Claim) bool {
+	after := max(s.header.ConnectTime, standInTime)
+	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
+		if l.Login == c.Login && after < l.ConnectTime && l.ConnectTime < c.ConnectTime {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *subscriber) completeState(st *sessionState) {
