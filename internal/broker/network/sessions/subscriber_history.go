@@ -445,6 +445,11 @@ func (s *subscriber) endGap(st *sessionState) {
 	if d == nil || st.ConnectTime < d.connect || st.ConnectTime == standInTime {
 		return
 	}
+	if st.Taken && st.ConnectTime > s.header.Merged && !s.header.left() {
+		// The history has gone to a successor whose session state has not come yet.
+		d.connect = st.ConnectTime + 1
+		return
+	}
 	for _, l := range s.t.directory.absentListings(s.header.ClientID, s.header.Login) {
 		// A neighbour whose link is still down may have sent this state through other brokers.
 		hasSentState := !st.isOwn() && st.from.Broker() == l.peer && st.ConnectTime >= l.ConnectTime
