@@ -84,7 +84,8 @@ func (m *Manager) RestoreConsumers(records []store.Record) {
 func (tx *Tx) readToKeep(done func()) {
 	x := tx.branch
 	x.toKeep = nil
-	tx.readWithheld(tx.withheldIn((*dest.Destination).KeepsConsumed),
+	// The commit deletes the messages, so this is the last chance to read them.
+	tx.readWithheld(tx.withheldIn((*dest.Destination).KeepsConsumed), retryOnError,
 		func(ref store.AckRef, m *message.Message) {
 			x.toKeep = append(x.toKeep, withheldMessage{ref, m})
 		}, done)

@@ -24,7 +24,8 @@ func (tx *Tx) identifyWithheld() {
 	x := tx.branch
 	x.identifying = true
 	isDurable := func(d *dest.Destination) bool { return d.Durable != nil }
-	tx.readWithheld(tx.withheldIn(isDurable), tx.identified, func() {
+	// A rollback waits for this too, so an unreadable disk must not hold it up.
+	tx.readWithheld(tx.withheldIn(isDurable), skipOnError, tx.identified, func() {
 		x.identifying = false
 		if x.whenIdentified != nil {
 			x.whenIdentified()
@@ -44,10 +45,18 @@ func (tx *Tx) withheldIn(selects func(*dest.Destination) bool) []store.AckRef {
 	return refs
 }
 
+// onError says what readWithheld does if the store cannot be read.
+type onError bool
+
+const (
+	skipOnError  onError = false
+	retryOnError onError = true // unless the broker is stopping
+)
+
 // readWithheld reads the messages of sorted references, a page at a time. It calls visit with each
 // that is readable, and then done.
-func (tx *Tx) readWithheld(refs []store.AckRef, visit func(store.AckRef, *message.Message),
-	done func()) {
+func (tx *Tx) readWithheld(refs []store.AckRef, how onError,
+	visit func(store.AckRef, *message.Message), done func()) {
 	if len(refs) == 0 {
 		done()
 		return
@@ -64,12 +73,12 @@ func (tx *Tx) readWithheld(refs []store.AckRef, visit func(store.AckRef, *messag
 			m.rt.Emit(event.Event{Kind: event.StoreProblem, Text: "cannot read the messages that " +
 				tx.id.String() + " has acknowledged: " + err.Error()})
 		}
-		if err != nil && !m.rt.Stopping() { // A commit deletes them, so this is the last chance.
-			m.rt.After(time.Second, func() { tx.readWithheld(refs, visit, done) })
+		if err != nil && how == retryOnError && !m.rt.Stopping() {
+			m.rt.After(time.Second, func() { tx.readWithheld(refs, how, visit, done) })
 			return
 		}
 		if err != nil || len(page) == 0 {
-			tx.readWithheld(refs[n:], visit, done)
+			tx.readWithheld(refs[n:], how, visit, done)
 			return
 		}
 		read := 0
@@ -80,7 +89,7 @@ func (tx *Tx) readWithheld(refs []store.AckRef, visit func(store.AckRef, *messag
 				}
 			}
 		}
-		tx.readWithheld(refs[read:], visit, done)
+		tx.readWithheld(refs[read:], how, visit, done)
 	})
 }
 
