@@ -219,6 +219,27 @@ func TestAPreparedBranchKeepsItsMessagesAfterARestart(t *testing.T) {
 	h.wantConsumed(queueQ, "1:anna 2:ben")
 }
 
+func TestABranchStaysPreparedIfAStopEndsTheReadOfMessagesToKeep(t *testing.T) {
+	h := startBroker(t, nil, keepingAnHour)
+	g := h.connect("a", "anna", "", nil)
+	c := g.consumeWith("a", queueQ, 1, "")
+	g.produce("a", queueQ, 1)
+	g.xaSteps(xid(1), begin, "ok")
+	g.ack(c, queueQ, g.delivered[0], message.StandardAck, xid(1))
+	g.xaSteps(xid(1), end, "ok", prepare, "vote 0")
+
+	h = h.crashAndKeep()
+	h.failingReads = 1000
+	manager := h.connect("tm", "tm", "", nil)
+	manager.xaSteps(xid(1), commit2, "nothing")
+	h.advance(time.Second - settleTick) // the next attempt falls into the stop
+	h.stop()
+
+	h = h.crashAndKeep()
+	h.connect("tm", "tm", "", nil).xaSteps(xid(1), commit2, "ok")
+	h.wantConsumed(queueQ, "1:anna")
+}
+
 func TestConsumedMessagesEndWithTheirTimeTheirSettingOrTheirQueue(t *testing.T) {
 	start := func() (*testBroker, *testClient) {
 		h := startBroker(t, nil, keepingAnHour)

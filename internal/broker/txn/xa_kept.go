@@ -80,8 +80,9 @@ func (m *Manager) RestoreConsumers(records []store.Record) {
 	}
 }
 
-// readToKeep reads the withheld messages that the commit will keep, and then calls done.
-func (tx *Tx) readToKeep(done func()) {
+// readToKeep reads the withheld messages that the commit will keep, and then calls done. After an
+// error, the commit must not go on.
+func (tx *Tx) readToKeep(done func(error)) {
 	x := tx.branch
 	x.toKeep = nil
 	// The commit deletes the messages, so this is the last chance to read them.

@@ -86,7 +86,13 @@ func (tx *Tx) complete(commit bool, done func(error)) {
 			tx.commitRead(sends, completed, failed)
 		}
 	}
-	tx.readToKeep(func() { tx.readBack(commitSends) })
+	tx.readToKeep(func(err error) {
+		if err != nil {
+			commitSends(nil, err)
+			return
+		}
+		tx.readBack(commitSends)
+	})
 }
 
 // commitRead commits a branch whose messages have been read back, as soon as their destinations'
@@ -138,12 +144,8 @@ func (tx *Tx) readFrom(from store.Seq, sends []*ingress.Send, done func([]*ingre
 		case err != nil:
 			m.rt.Emit(event.Event{Kind: event.StoreProblem,
 				Text: "cannot read the messages of transaction " + tx.id.String() + ": " + err.Error()})
-			if m.rt.Stopping() {
-				done(sends, message.Errorf(message.Unavailable, "the broker is stopping, and the"+
-					" messages of transaction %s could not be read: %w", tx.id, err))
-				return
-			}
-			m.rt.After(time.Second, func() { tx.readFrom(from, sends, done) })
+			tx.retryRead(err, func() { tx.readFrom(from, sends, done) },
+				func(err error) { done(sends, err) })
 		case len(page) == 0:
 			done(sends, nil)
 		case unreadable >= 0:
@@ -152,6 +154,17 @@ func (tx *Tx) readFrom(from store.Seq, sends []*ingress.Send, done func([]*ingre
 			tx.readFrom(page[len(page)-1].Next(), tx.appendSends(sends, page), done)
 		}
 	})
+}
+
+// retryRead calls retry a second after a read has failed. A stop does not wait for the disk, so a
+// broker that is stopping calls quit instead.
+func (tx *Tx) retryRead(cause error, retry func(), quit func(error)) {
+	if tx.m.rt.Stopping() {
+		quit(message.Errorf(message.Unavailable, "the broker is stopping, and the messages of"+
+			" transaction %s could not be read: %w", tx.id, cause))
+		return
+	}
+	tx.m.rt.After(time.Second, retry)
 }
 
 func (tx *Tx) appendSends(sends []*ingress.Send, page []store.Stored) []*ingress.Send {

@@ -3,7 +3,6 @@ package txn
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
@@ -25,7 +24,7 @@ func (tx *Tx) identifyWithheld() {
 	x.identifying = true
 	isDurable := func(d *dest.Destination) bool { return d.Durable != nil }
 	// A rollback waits for this too, so an unreadable disk must not hold it up.
-	tx.readWithheld(tx.withheldIn(isDurable), skipOnError, tx.identified, func() {
+	tx.readWithheld(tx.withheldIn(isDurable), skipOnError, tx.identified, func(error) {
 		x.identifying = false
 		if x.whenIdentified != nil {
 			x.whenIdentified()
@@ -54,11 +53,11 @@ const (
 )
 
 // readWithheld reads the messages of sorted references, a page at a time. It calls visit with each
-// that is readable, and then done.
+// that is readable, and then done. done gets an error only if a stop has ended the retries.
 func (tx *Tx) readWithheld(refs []store.AckRef, how onError,
-	visit func(store.AckRef, *message.Message), done func()) {
+	visit func(store.AckRef, *message.Message), done func(error)) {
 	if len(refs) == 0 {
-		done()
+		done(nil)
 		return
 	}
 	m, first := tx.m, refs[0]
@@ -73,8 +72,8 @@ func (tx *Tx) readWithheld(refs []store.AckRef, how onError,
 			m.rt.Emit(event.Event{Kind: event.StoreProblem, Text: "cannot read the messages that " +
 				tx.id.String() + " has acknowledged: " + err.Error()})
 		}
-		if err != nil && how == retryOnError && !m.rt.Stopping() {
-			m.rt.After(time.Second, func() { tx.readWithheld(refs, how, visit, done) })
+		if err != nil && how == retryOnError {
+			tx.retryRead(err, func() { tx.readWithheld(refs, how, visit, done) }, done)
 			return
 		}
 		if err != nil || len(page) == 0 {
