@@ -10,6 +10,8 @@ import (
 type MovedSubscribers interface {
 	// HasMoved reports whether a durable subscription has left this broker, and can be reached.
 	HasMoved(network.DurableKey) bool
+	// Wants reports whether the topic and the selector of such a subscription match a message.
+	Wants(network.DurableKey, *message.Message) bool
 	// ForwarderFor returns the subscription whose new messages follow such a subscriber, or nil.
 	ForwarderFor(network.DurableKey) *dest.Durable
 }

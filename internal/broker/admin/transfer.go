@@ -78,8 +78,7 @@ func (s *Scan) targetOf(m *message.Message) (_ *dest.Destination, ok bool) {
 	to := s.To
 	if s.Action == Retry {
 		to = RetryTarget(m)
-		_, hasMoved := s.movedSubscriberOf(m)
-		if to.IsTopic() && ((hasMoved && s.DryRun) || s.subscriptionOf(m) != nil) {
+		if to.IsTopic() && s.hasSubscriptionFor(m) {
 			return s.get(to), true
 		}
 		// Publishing to a topic again would also reach the subscribers that have had the message.
@@ -110,6 +109,15 @@ func RetryTarget(m *message.Message) message.Destination {
 		return o.Destination
 	}
 	return m.OriginalDestination
+}
+
+// hasSubscriptionFor reports whether the durable subscription in which a dead letter has failed
+// would take the message now.
+func (s *Scan) hasSubscriptionFor(m *message.Message) bool {
+	if key, hasMoved := s.movedSubscriberOf(m); hasMoved && s.DryRun {
+		return s.a.Moved.Wants(key, s.readdressed(m, m.Origin().Destination))
+	}
+	return s.subscriptionOf(m) != nil
 }
 
 // subscriptionOf returns the link between a dead letter's topic and the client's durable

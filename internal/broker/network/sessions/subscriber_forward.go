@@ -1,8 +1,13 @@
 package sessions
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 )
 
 // A subscriber's dead letters stay on the broker where they have failed. An operator may retry them
@@ -16,6 +21,20 @@ func (t *Subscribers) HasMoved(key network.DurableKey) bool {
 		return s.header.left()
 	}
 	return t.presentListing(sessionID(key)) != nil
+}
+
+// Wants reports whether the topic and the selector of a subscription that HasMoved match a message.
+// Unlike ForwarderFor, it creates no stand-in, so a dry run can call it.
+func (t *Subscribers) Wants(key network.DurableKey, m *message.Message) bool {
+	matches := func(sub *Subscription) bool {
+		x, err := selector.Parse(sub.Selector)
+		return err == nil && policy.Matches(sub.topic(), m.Destination) &&
+			x.Matches(message.View{Message: m})
+	}
+	if s := t.byClientID[sessionID(key)]; s != nil {
+		return slices.ContainsFunc(s.durableSubscriptions(), matches)
+	}
+	return matches(t.presentListing(sessionID(key)).subscription())
 }
 
 // ForwarderFor returns a durable subscription whose new messages follow a subscriber that HasMoved.
