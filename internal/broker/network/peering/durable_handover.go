@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/broker/network/topicroutes"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -98,7 +99,7 @@ func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 
 // HandOver implements sessions.Handovers.
 func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID,
-	id store.DestID, key int64, wasRefused bool, settled func(error)) (stop func(), err error) {
+	id store.DestID, key int64, wasRefused bool, settled func(error)) (sessions.Handover, error) {
 	if from.HandingOver() {
 		from.Bridge.Close("its subscriber has moved")
 	}
@@ -116,12 +117,13 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 	}
 	p.handovers++
 	h := &remoteHandover{p: p, via: via, topic: topic, path: path, settled: settled,
+		detours: map[string]*detour{}, inFlight: map[string]int{},
 		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 	// Keep advertising the subscriber, so that peers still forward the messages that they hold for it.
 	info := &message.ConsumerInfo{ID: h.id, Destination: topic, ClientID: from.Key.ClientID,
 		SubscriptionName: from.Key.Name, PrefetchSize: handoverMessages}
-	return h.stop, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
+	return h, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
 		Hopwire: true, Successor: h.to.Value})
 }
 
@@ -178,44 +180,21 @@ type remoteHandover struct {
 	bytes   int64 // the size of the messages in flight
 	// hasRefused means that no open link has carried one of the messages.
 	hasRefused bool
+
+	inFlight    map[string]int     // counts the messages in flight, by the name of their topic
+	detours     map[string]*detour // by the name of the topic
+	searchTimer loop.Timer
+	searchPause time.Duration
 }
 
-func (h *remoteHandover) stop() {
+// Stop implements sessions.Handover.
+func (h *remoteHandover) Stop() {
+	h.stopSearches()
 	h.settled = func(error) {}
 	if h.hasRefused {
 		lists.Remove(&h.p.refusing, h)
 	}
 	h.p.Unsubscribe(h.id)
-}
-
-// offerRefused is called when a link opens. That link may belong to another connector than the
-// earlier links to its peer, and carry the messages that those have refused.
-func (p *Peering) offerRefused(l *channels.Link) {
-	for _, h := range p.refusing {
-		if n := p.subs.byID[h.id]; n != nil && l.Forwards && l.Peer == h.path[0] {
-			for _, c := range n.cursors {
-				c.Rescan()
-			}
-		}
-	}
-}
-
-// rerouteRefusing is called when a network subscription for a destination has opened. Its path may
-// carry the messages that a handover's path refuses.
-func (p *Peering) rerouteRefusing(d message.Destination) {
-	for _, h := range p.refusing {
-		if h.topic == d {
-			h.reroute()
-		}
-	}
-}
-
-// reroute ends the handover if its first link does not carry the topic, and another path does. The
-// successor's next pull starts a handover on that path.
-func (h *remoteHandover) reroute() {
-	if !h.via.Carries(h.path[0], h.topic) && h.p.pathForTopic(h.via, h.path, h.topic) != nil {
-		h.Closed("only another path carries the topic")
-	}
 }
 
 // Closed implements network.Closer.
@@ -228,32 +207,47 @@ func (*remoteHandover) Gate(time.Duration) message.Decision { return message.Dec
 func (*remoteHandover) Took(message.Destination, network.Replay, time.Duration) {}
 
 func (h *remoteHandover) Decide(c network.Candidate) message.Decision {
-	if why := h.via.Refuses(h.path[0], c.Message()); why != "" {
-		if !h.hasRefused {
-			h.hasRefused = true
-			h.p.refusing = append(h.p.refusing, h)
-			h.reroute()
-		}
+	m := c.Message()
+	path, why := h.pathOf(m.Destination)
+	if path == nil {
 		return message.Refused(why)
 	}
-	return message.Decision{}
+	why = h.via.Refuses(path[0], m)
+	if why == "" {
+		return message.Decision{}
+	}
+	h.noteRefusal()
+	if roaming.ConcernsTopic(why) {
+		h.avoid(m.Destination, path, why)
+	}
+	return message.Refused(why)
 }
 
 func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
 	p, m, size := h.p, withTargetConsumer(x.Message, h.to), x.Message.Size()
 	m.RedeliveryCounter = x.Redelivery
+	topic := m.Destination
+	path, _ := h.pathOf(topic) // Decide has just found one
 	h.bytes += size
+	h.inFlight[topic.Name]++
 	done := func(err error) {
 		if !p.Subscribed(h.id) {
 			return
 		}
 		h.bytes -= size
+		if why := roaming.TopicRefusal(err); why != "" {
+			h.avoid(topic, path, why)
+			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Returned)
+			h.landed(topic)
+			return
+		}
 		if err == nil {
 			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Acked)
 		}
+		h.landed(topic)
 		h.settled(err)
 	}
-	err := h.via.Carry(h.path, m, done)
+	err := h.via.Carry(path, m, done)
 	if err != nil {
 		p.rt.Soon(func() { done(err) }) // the queue is still dispatching
 	}

@@ -3,6 +3,7 @@ package roaming
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
@@ -56,13 +57,34 @@ func (w *Network) Carries(peer message.BrokerID, topics message.Destination) boo
 	return w.Forwards(peer) && !slices.ContainsFunc(topics.Split(), isRefused)
 }
 
+// ConcernsTopic reports whether a link's refusal holds for all messages of the same topic.
+func ConcernsTopic(why message.Reason) bool {
+	return why == message.Excluded || why == message.NotIncluded || why == message.AccessDenied
+}
+
+// TopicRefusal returns the reason if err says that a link on the path of Carry does not carry the
+// message's topic, and otherwise "". Only the text of an error crosses a link.
+func TopicRefusal(err error) message.Reason {
+	if err == nil || !strings.Contains(err.Error(), cannotForward) {
+		return ""
+	}
+	_, why, _ := strings.CutLast(err.Error(), ": ")
+	if !ConcernsTopic(message.Reason(why)) {
+		return ""
+	}
+	return message.Reason(why)
+}
+
+// cannotForward is part of the protocol, because other brokers read it in TopicRefusal.
+const cannotForward = "cannot forward a subscriber's message"
+
 // Carry sends a message of a durable subscription that is moving to the last broker of path. If it
 // returns no error, it later calls done with that broker's answer. m must not be shared.
 func (w *Network) Carry(path []message.BrokerID, m *message.Message, done func(error)) error {
 	n, refusal := w.carrierOf(path[0], m)
 	if n == nil {
-		return message.Errorf(message.Unavailable, "broker %s cannot forward a subscriber's message"+
-			" to %.200s: %s", w.rt.Name, path[0], cmp.Or(refusal, message.BridgeDown))
+		return message.Errorf(message.Unavailable, "broker %s %s to %.200s: %s", w.rt.Name,
+			cannotForward, path[0], cmp.Or(refusal, message.BridgeDown))
 	}
 	network.SetTargets(m, path[1:])
 	n.Carrier.Carry(m, done)

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
@@ -29,11 +30,12 @@ const (
 
 // Handovers moves the messages of a durable subscription to its successor.
 type Handovers interface {
-	// HandOver forwards the messages of from along a path until stop is called. It calls settled for
-	// each message, in an event of its own. After an error the caller must call stop. If wasRefused is
-	// set, or the first link does not carry the topic, it prefers a path that is known to carry it.
+	// HandOver forwards the messages of from along a path until Stop is called. It calls settled for
+	// each message, in an event of its own. After an error the caller must call Stop. If wasRefused is
+	// set, it prefers a path on which the successor is advertised. A topic that a link on the path
+	// excludes takes another path, or waits. That is no error.
 	HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
-		key int64, wasRefused bool, settled func(error)) (stop func(), err error)
+		key int64, wasRefused bool, settled func(error)) (Handover, error)
 	// HandOverLocally moves the messages of from within the broker, until from.EndDiversion. It calls
 	// emptied during the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
@@ -42,13 +44,22 @@ type Handovers interface {
 		key int64, start roaming.CopyPosition, wanted func(*message.Message) bool) roaming.Copier
 }
 
+// Handover is a running handover to another broker.
+type Handover interface {
+	// Retry offers the messages again that no path has carried so far.
+	Retry()
+	// Stop ends the handover. The messages in flight stay in the subscription.
+	Stop()
+}
+
 // departure is the state of a session that has left.
 type departure struct {
 	s        *session
 	pull     *pull // the successor's latest pull, or nil
 	to       roaming.Route
-	stops    map[*dest.Durable]func()
+	running  map[*dest.Durable]Handover
 	due      map[*dest.Durable]int64 // how many messages of the pulled source are still to go
+	dueUpTo  uint64                  // the broker sequence when due was counted
 	reported time.Duration           // the time of the last progress report
 	search   time.Duration           // the wait until the next claim that seeks the successor
 	timer    loop.Timer              // for that claim, or for the end of the session
@@ -58,7 +69,7 @@ type departure struct {
 	// expectsPull means that the successor is about to take the messages, or is taking them.
 	expectsPull bool
 	// wasRefused means that another broker has refused a message of the last handover, which took the
-	// path of the pull. A connector further along that path may exclude the topic.
+	// path of the pull. A bridge further along that path may forward only the other way.
 	wasRefused bool
 
 	asked      bool // a claim has asked whether the session may end, and no pull has come since
@@ -160,10 +171,10 @@ func (d *departure) stopForwarding() {
 }
 
 func (d *departure) stopHandovers() {
-	for _, durable := range slices.SortedFunc(maps.Keys(d.stops), byNumber) {
-		d.stops[durable]()
+	for _, durable := range slices.SortedFunc(maps.Keys(d.running), byNumber) {
+		d.running[durable].Stop()
 	}
-	d.stops = map[*dest.Durable]func(){}
+	d.running = map[*dest.Durable]Handover{}
 	d.due = nil
 }
 
@@ -174,7 +185,7 @@ func (d *departure) searchLater() {
 	loop.Stop(&d.timer)
 	d.timer = s.t.rt.After(d.search, func() {
 		// A reachable successor answers the first repeated claim. After that, messages may expire here.
-		if d.search > firstSearch && len(d.stops) == 0 && d.expectsPull {
+		if d.search > firstSearch && len(d.running) == 0 && d.expectsPull {
 			d.expectsPull = false
 			s.freeze()
 		}
@@ -183,7 +194,7 @@ func (d *departure) searchLater() {
 		d.searchLater()
 		s.endIfUnused()
 		d.endIfSuperseded()
-		if s.header.Divided && d.search == lastSearch && len(d.stops) == 0 {
+		if s.header.Divided && d.search == lastSearch && len(d.running) == 0 {
 			d.stay(false)
 		}
 	})
@@ -222,6 +233,7 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 	d.pull = p
 	d.to = from
 	d.due = map[*dest.Durable]int64{}
+	d.dueUpTo = uint64(s.t.rt.Sequence())
 	h.Taken = !h.Divided
 	h.OfflineSince = s.t.rt.Wall()
 	if h.Taken { // the successor has stored the history
@@ -298,17 +310,19 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 		} else if awaited && durable.Size() > 0 {
 			d.due[durable] = durable.Size()
 		}
-		running := d.stops[durable] != nil
-		requested := awaited || d.pull.All
-		if running || !requested {
+		if running := d.running[durable]; running != nil {
+			running.Retry() // a link that opens anywhere in the network causes a pull
 			continue
 		}
-		stop, err := s.t.handovers.HandOver(durable, s.t.network, d.to.Path, to.ID, to.Key,
+		if !awaited && !d.pull.All {
+			continue
+		}
+		handover, err := s.t.handovers.HandOver(durable, s.t.network, d.to.Path, to.ID, to.Key,
 			d.wasRefused, func(err error) { d.settled(durable, err) })
 		if err != nil {
 			return false
 		}
-		d.stops[durable] = stop
+		d.running[durable] = handover
 	}
 	return true
 }
@@ -327,10 +341,20 @@ func (d *departure) settled(durable *dest.Durable, err error) {
 		return
 	}
 	d.due[durable] = left - 1
-	if left == 1 || isDrained(durable) { // messages that expire are never settled
+	isDone := left <= 1 && !d.hasDueInFlight(durable)
+	if isDone || isDrained(durable) { // messages that expire are never settled
 		delete(d.due, durable)
 	}
 	d.reportProgress()
+}
+
+// hasDueInFlight reports whether a message from before the pull is still unconfirmed. Later
+// messages of other topics may have overtaken it on a faster path, and have been counted instead.
+func (d *departure) hasDueInFlight(durable *dest.Durable) (found bool) {
+	durable.Dest.Queue.EachHeld(func(e *queue.Entry) {
+		found = found || (e.Owner == any(durable.Bridge) && message.Position(e.Seq) <= d.dueUpTo)
+	})
+	return found
 }
 
 // handoverFailed lets the successor go on without the messages, which follow later.
