@@ -23,16 +23,9 @@ type historyGap struct {
 	// left, if not zero, is when the subscriber has left that broker. Older messages are marked when
 	// they arrive, because they may have waited on that side of a partition.
 	left instant
-	// The entries up to olderUpTo are marked when they leave, if they are from before olderThan, which
-	// is in ms since the epoch.
-	olderUpTo uint64
-	olderThan int64
-	// The entries between handedUpTo and leftAt were here before the subscriber left, and have not
-	// followed it.
-	handedUpTo, leftAt uint64
-
-	// sparesLocal means that no peer can have had the messages that were published on this broker.
-	sparesLocal bool
+	// latest is for the latest gap, and earlier for those before it. A later gap or move says nothing
+	// about what the subscriber has had during an earlier gap.
+	latest, earlier olderEntries
 
 	// marksHandovers means that a broker which hands messages over does not mark them itself.
 	marksHandovers bool
@@ -42,6 +35,52 @@ type historyGap struct {
 
 	sharedUntil  int64 // see MarkSharedUntil
 	sharedBefore int64 // see MarkSentBefore
+}
+
+// olderEntries selects the entries that a subscription had when a gap began. They are marked when
+// they leave.
+type olderEntries struct {
+	// The entries up to upTo are selected if they are from before until, in ms since the epoch.
+	upTo  uint64
+	until int64
+	// The entries between handedUpTo and leftAt were here before the subscriber left, and have not
+	// followed it.
+	handedUpTo, leftAt uint64
+	// sparesLocal means that no peer can have had the messages that were published on this broker.
+	sparesLocal bool
+}
+
+func (o *olderEntries) has(e *queue.Entry) bool {
+	m, position := e.Message, message.Position(e.Seq)
+	isOlder := position <= o.upTo && (m.BrokerInTime <= o.until || wasSentBefore(m, o.until))
+	neverLeft := (o.handedUpTo < position && position <= o.leftAt) ||
+		(o.sparesLocal && len(m.BrokerPath) == 0)
+	return isOlder && !neverLeft
+}
+
+// add widens the selection, so that it has at least the entries of other too.
+func (o *olderEntries) add(other olderEntries) {
+	switch {
+	case other.upTo == 0:
+	case o.upTo == 0:
+		*o = other
+	default:
+		o.upTo = max(o.upTo, other.upTo)
+		o.until = max(o.until, other.until)
+		o.handedUpTo = max(o.handedUpTo, other.handedUpTo)
+		o.leftAt = min(o.leftAt, other.leftAt)
+		o.sparesLocal = o.sparesLocal && other.sparesLocal
+	}
+}
+
+// setGapAside makes the latest gap an earlier one, so that its entries are still marked.
+func (s *Durable) setGapAside() {
+	g := &s.gap
+	g.earlier.add(g.latest)
+	g.latest.upTo = 0
+	if s.Size() == 0 { // the entries of all gaps have left
+		g.earlier = olderEntries{}
+	}
 }
 
 // MarkPending marks the messages that the subscription has now as redelivered.
@@ -56,22 +95,28 @@ func (s *Durable) MarkPendingUntil(wall int64) {
 
 // BeginGap marks the messages that the subscription has, if they are at least sinceLost old.
 // Until EndGap, it marks those that peers forward, if they are at least sinceLeft old now.
+// The messages of an earlier gap stay marked.
 func (s *Durable) BeginGap(sinceLost, sinceLeft time.Duration) {
 	rt := s.Dest.r.rt
-	s.gap.left = instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}
-	s.gap.olderUpTo = uint64(rt.Sequence())
-	s.gap.olderThan = rt.Wall() - sinceLost.Milliseconds()
-	s.gap.sparesLocal = false
+	left := instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}
+	if open := s.gap.left; open != (instant{}) {
+		left = instant{mono: max(left.mono, open.mono), wall: max(left.wall, open.wall)}
+	}
+	s.gap.left = left
+	s.setGapAside()
+	s.gap.latest.upTo = uint64(rt.Sequence())
+	s.gap.latest.until = rt.Wall() - sinceLost.Milliseconds()
+	s.gap.latest.sparesLocal = false
 }
 
 // SpareLocal may follow BeginGap if the subscription has handed no message over. Those that were
 // published on this broker are then not marked, unless their topics store messages for a peer too.
 func (s *Durable) SpareLocal() {
 	isForPeer := func(h *Binding) bool { return h.Sub.Metadata.Peer != "" }
-	s.gap.sparesLocal = true
+	s.gap.latest.sparesLocal = true
 	for _, h := range s.bindings {
 		if slices.ContainsFunc(h.Topic.Bindings, isForPeer) {
-			s.gap.sparesLocal = false
+			s.gap.latest.sparesLocal = false
 		}
 	}
 }
@@ -104,14 +149,19 @@ func (s *Durable) EndGap() {
 // SubscriberLeft records that the subscriber has gone to another broker. It can get the messages
 // that are here now only by a handover.
 func (s *Durable) SubscriberLeft() {
-	s.gap.handedUpTo = 0
-	s.gap.leftAt = uint64(s.Dest.r.rt.Sequence())
+	s.setGapAside()
+	s.gap.latest.handedUpTo = 0
+	s.gap.latest.leftAt = uint64(s.Dest.r.rt.Sequence())
 }
+
+// MissedMove withdraws SubscriberLeft, because the subscriber had been on another broker before.
+// It may have received the subscription's messages there without a handover.
+func (s *Durable) MissedMove() { s.gap.latest.leftAt = 0 }
 
 // HandsOver must be called before an entry is sent to a successor on another broker.
 func (s *Durable) HandsOver(e *queue.Entry) {
 	s.MarkIfInGap(e)
-	s.gap.handedUpTo = max(s.gap.handedUpTo, message.Position(e.Seq))
+	s.gap.latest.handedUpTo = max(s.gap.latest.handedUpTo, message.Position(e.Seq))
 }
 
 // MarkIfInGap must be called before an entry is delivered or moved. Marking it only then spares
@@ -119,16 +169,13 @@ func (s *Durable) HandsOver(e *queue.Entry) {
 func (s *Durable) MarkIfInGap(e *queue.Entry) {
 	d, m := &s.gap, e.Message
 	position := message.Position(e.Seq)
-	isOlder := position <= d.olderUpTo &&
-		(m.BrokerInTime <= d.olderThan || wasSentBefore(m, d.olderThan))
-	neverLeft := (d.handedUpTo < position && position <= d.leftAt) ||
-		(d.sparesLocal && len(m.BrokerPath) == 0)
+	isOlder := d.latest.has(e) || d.earlier.has(e)
 	isShared := d.sharedUntil != 0 &&
 		(m.BrokerInTime <= d.sharedUntil || wasSentBefore(m, d.sharedUntil+1))
 	isShared = isShared || (d.sharedBefore != 0 && wasSentBefore(m, d.sharedBefore))
 	isUnclaimed := position <= d.unclaimedUpTo &&
 		min(m.BrokerInTime, network.SentAt(m)) <= d.unclaimedUntil
-	if position <= d.pendingUpTo || (isOlder && !neverLeft) || isShared || isUnclaimed {
+	if position <= d.pendingUpTo || isOlder || isShared || isUnclaimed {
 		s.Dest.MarkRedelivered(e)
 	}
 }

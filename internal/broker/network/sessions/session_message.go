@@ -184,6 +184,8 @@ type pullGap struct {
 	// Stayed is the time from historyGap.lost to historyGap.left.
 	Stayed time.Duration `json:"stayed,omitempty"`
 	Fed    bool          `json:"fed,omitempty"` // historyGap.wasFed
+	// Previous is the latest connect time before the sender's own that the sender knows of.
+	Previous roaming.ConnectTime `json:"previous,omitempty"`
 }
 
 // successor is the address of a durable subscription that takes messages that are handed over.

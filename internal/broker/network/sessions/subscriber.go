@@ -35,6 +35,8 @@ type subscriber struct {
 	// restored is about when it left. forgotten is the latest such time on its earlier brokers.
 	restored, forgotten int64
 	hasLostHistory      bool // a restart lost the history, and nothing was handed over since
+	// leftFor is the connect time of the claim for which dest.Durable.SubscriberLeft was called.
+	leftFor roaming.ConnectTime
 	// used is the last time at which the session, or one that it has merged, may have delivered a
 	// message; monotonic. It is not kept up to date while the session has a consumer.
 	used time.Duration
@@ -102,6 +104,7 @@ func (s *subscriber) giveUp(c *roaming.Claim, to roaming.Route, answered func())
 	// A successor that has subscribed before this claim may have received the same messages directly.
 	// Otherwise it can get them only by a handover, which SubscriberLeft records.
 	if !s.header.left() && c.State == roaming.Connecting && !s.contested && !s.hasMissedMove(c) {
+		s.leftFor = c.ConnectTime
 		for _, sub := range s.durableSubscriptions() {
 			// Leave the parts out: they have copies of what the successor gets from an earlier source.
 			if d := s.durable(sub.Durable); d != nil {

@@ -415,13 +415,15 @@ func (s *subscriber) gapForPull() *pullGap {
 	if d == nil {
 		return nil
 	}
-	return &pullGap{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
+	return &pullGap{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed,
+		Previous: max(d.connect, s.header.Merged)}
 }
 
 // pulled gives a session that has left the gap of its successor, or ends that gap.
 func (s *subscriber) pulled(p *pull) {
 	// From now on, a message that comes back may be one that this session has handed over.
 	s.hasLostHistory = s.hasLostHistory && s.isEmpty()
+	s.noteMissedMove(p)
 	switch d := p.Gap; {
 	case d != nil && (s.gap == nil || s.gap.connect != s.header.Follows):
 		followed := d.at(s.t.rt.Mono())
@@ -433,6 +435,19 @@ func (s *subscriber) pulled(p *pull) {
 		// successor relies on this session to flag such messages as redelivered before handing them over.
 		s.forgotten = max(s.forgotten, p.Forgotten)
 		s.applyStates()
+	}
+}
+
+// noteMissedMove handles a pull which shows that the subscriber was on a third broker between this
+// session's connect and the claim that this session has left for.
+func (s *subscriber) noteMissedMove(p *pull) {
+	if p.Gap == nil || p.Gap.Previous <= s.header.ConnectTime {
+		return
+	}
+	if p.ConnectTime == s.leftFor || p.Gap.Previous < s.leftFor {
+		for _, d := range s.allDurables() {
+			d.MissedMove()
+		}
 	}
 }
 
