@@ -26,10 +26,15 @@ func (m *Monitor) hasNoWayOn(n *sim.Node, s *inspect.SubscriptionStatus) bool {
 	mayFollow := func(x *message.Message) bool {
 		return directionsOf(m.w, x.Destination).mayReach(n, last.Node)
 	}
+	// A message that the subscriber has consumed on another broker may still have a copy on this one.
+	isConsumedHere := func(d *sim.Delivery) bool {
+		return d.Node == n && d.Handled && d.Client == key.ClientID && d.Durable == key.Name
+	}
 	// The disk does not show non-persistent messages, so those can only be counted.
 	inMemory := 0
 	for _, h := range m.w.Ledger().Order {
 		mayBeHere := policy.Matches(s.Destination, h.Dest) && slices.Contains(h.Visited, n)
+		mayBeHere = mayBeHere && !slices.ContainsFunc(h.Deliveries, isConsumedHere)
 		if !h.Persistent && mayBeHere && !mayFollow(h.Message) {
 			inMemory++
 		}
