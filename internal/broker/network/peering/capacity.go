@@ -145,9 +145,9 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	case d.Gone:
 		report(network.CapacityReport{Room: blindRoom})
 	case q.Broker == p.rt.ID && q.AsksIdle:
-		report(p.localIdleReport(d, p.hasRival(d, from, q)))
+		report(p.localIdleReport(d, p.hasRival(d, from)))
 	case q.Broker == p.rt.ID:
-		report(p.localCapacity(d, p.hasRival(d, from, q)))
+		report(p.localCapacity(d, p.hasRival(d, from)))
 	case q.Broker == p.beyond && q.AsksIdle:
 		p.summaryIdleReport(from, d, report)
 	case q.Broker == p.beyond:
@@ -159,6 +159,11 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 		waiting := s.waiting()
 		q.Hops++
 		s.ask(q, func(r network.CapacityReport, _ bool) {
+			// A pool that began while this queue was empty has the consumers' whole prefetch as credit.
+			// It must not hand them a backlog that the querying broker brings here a little at a time.
+			if r.SlowStart && !s.slowStart {
+				s.queryLater()
+			}
 			// The messages that wait on this broker will use the reported room first.
 			r.Room -= waiting
 			r.Load += waiting
@@ -170,16 +175,16 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	}
 }
 
-// hasRival reports whether a query comes straight from a broker with a consumer without a selector.
-func (p *Peering) hasRival(d *dest.Destination, from message.BrokerID,
-	q network.CapacityQuery) bool {
+// hasRival reports whether the peer that has sent or relayed a query has a consumer without a
+// selector. The messages that the query is about pass through that peer, so they can reach it.
+func (p *Peering) hasRival(d *dest.Destination, from message.BrokerID) bool {
 	s := p.state.Get(d).pools[from]
 	takesAll := func(x poolMember) bool { return x.sub.Selectors == noSelector }
-	return q.Hops == 0 && s != nil && slices.ContainsFunc(s.subs, takesAll)
+	return s != nil && slices.ContainsFunc(s.subs, takesAll)
 }
 
 // capacityOf returns what a consumer can take from the querying broker. The room that slow start
-// grants in case the consumer is a batch job (ForJob) is left out if hasRival is set: that broker's
+// grants in case the consumer is a batch job (ForJob) is left out if hasRival is set: the peer's
 // own consumer then takes the messages that such a job leaves when it ends.
 func capacityOf(c dest.Consumer, d *dest.Destination, hasRival bool) dest.Capacity {
 	k := c.Capacity(d)
