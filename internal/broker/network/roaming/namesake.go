@@ -31,6 +31,8 @@ type Namesake struct {
 	HasAbsentPeer bool `json:"hasAbsentPeer,omitempty"`
 	// IsAbsent, in an answer, stands for a subscription on a broker that is away.
 	IsAbsent bool `json:"absent,omitempty"`
+	// HasOtherLogin, with IsAbsent, means that such a subscription does not have the claim's login.
+	HasOtherLogin bool `json:"otherLogin,omitempty"`
 }
 
 // FormerLogin says that a subscription has had a login up to and including a connect time.

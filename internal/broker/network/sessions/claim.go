@@ -92,6 +92,7 @@ type claim struct {
 	namesakes []heardClaim    // the claims with other logins, in the scope Failover
 	// hasAbsentNamesake means that a broker which is away has a subscription of the same name.
 	hasAbsentNamesake bool
+	hasAbsentLogin    bool // such a subscription has another login than the claim
 	hasHeardOfDistant bool // a hub has answered with a distantUse
 	isUnanswered      bool // the command does not wait for the claim's echo, which is still to come
 }

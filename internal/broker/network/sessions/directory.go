@@ -138,6 +138,9 @@ type listing struct {
 	leftAt int64
 	copy   *dest.Durable // the durable subscription that the kept messages are copied into, or nil
 	use    listedUse
+	// claimedLogin, in the scope Failover, is the login of the latest claim since the listing, or "".
+	// A new process that resumes the subscription changes the login, but causes no new listing.
+	claimedLogin string
 }
 
 type listingKey struct {
@@ -544,6 +547,7 @@ func (d *directory) onHolds(peer message.BrokerID, m *sessionMessage) {
 		defer d.introduceAll(l)
 	}
 	d.peer(peer).listings[l] = true
+	l.claimedLogin = ""
 	if isOlder {
 		l.After = 0
 	}

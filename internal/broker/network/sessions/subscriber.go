@@ -163,6 +163,7 @@ func (s *subscriber) acceptLate(st *sessionState) {
 	s.used = s.t.rt.Mono()
 	s.header.Failover.merge(st.Failover)
 	s.shareIfDistant(st, s.header.ConnectTime)
+	s.inheritLateUses(st)
 	s.noteForgotten(st)
 	s.applyStates(st)
 	sources := len(s.header.Sources)
@@ -207,7 +208,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 		if cl.isUnanswered {
 			s.namesakes.unanswered = cl
 		}
-		s.namesakes.mayBeUnheard = cl.hasAbsentNamesake && s.mayHaveMissedClaims() && s.continuesFor(cl)
+		s.namesakes.mayBeUnheard = s.mayComeFromUnheard(cl)
 		if s.renewRecord(cl) { // the earlier brokers must learn the new login
 			defer func() { s.t.network.Flood(s.claim(), nil) }()
 		}

@@ -31,6 +31,8 @@ type heardClaim struct {
 type namesakes struct {
 	// answers has the claims that have come during the latest connect, until its consumer opens.
 	answers []heardClaim
+	// answered has the Began of each namesake that has answered the latest connect.
+	answered []roaming.ConnectTime
 	// mayBeUnheard means that the latest connect may have come from a namesake that is unknown here.
 	mayBeUnheard bool
 	// newer has the namesakes that may need this session's backlog, by their brokers.
@@ -81,13 +83,7 @@ func (s *subscriber) onNamesake(c heardClaim) {
 func (s *subscriber) noteNamesake(c *heardClaim) {
 	h, r := &s.header, s.header.Failover
 	isLater := c.ConnectTime > h.ConnectTime
-	isNewUse := isLater && !slices.Contains(r.UsedSince, c.Namesake.Began)
-	if isNewUse {
-		if len(r.UsedSince) == maxNamesakes {
-			r.UsedSince = []roaming.ConnectTime{someTime}
-		}
-		r.UsedSince = append(slices.Clip(r.UsedSince), c.Namesake.Began)
-	}
+	isNewUse := isLater && r.noteUse(c.Namesake.Began)
 	if isNewUse || !r.HasTwin {
 		r.noteNamesake()
 		s.save()
@@ -104,6 +100,61 @@ func (s *subscriber) noteNamesake(c *heardClaim) {
 	} else if c.State == roaming.Offline && c.Ending == nil { // Ending only asks for late messages
 		s.askForCopy(c)
 	}
+}
+
+// noteUse adds a namesake to UsedSince.
+func (r *failoverRecord) noteUse(began roaming.ConnectTime) (isNew bool) {
+	if slices.Contains(r.UsedSince, began) {
+		return false
+	}
+	if len(r.UsedSince) == maxNamesakes {
+		r.UsedSince = []roaming.ConnectTime{someTime}
+	}
+	r.UsedSince = append(slices.Clip(r.UsedSince), began)
+	return true
+}
+
+// inheritUses takes over what an earlier broker of the subscription knows of the use of namesakes.
+// That broker cannot flag the messages itself, because only a connect asks the namesakes.
+func (s *subscriber) inheritUses(st *sessionState, connect roaming.ConnectTime) {
+	r := s.header.Failover
+	if r == nil || st.Failover == nil {
+		return
+	}
+	if until := st.Failover.SharedUntil; until > 0 { // a still earlier broker may return later
+		s.shareUntil(min(s.t.network.ConnectTimeAt(until), connect))
+	}
+	if s.conn == nil { // an open consumer is using no namesake
+		for _, began := range st.unaskedUses() {
+			r.noteUse(began)
+		}
+	}
+}
+
+// inheritLateUses is inheritUses for a session state that comes after the connect.
+func (s *subscriber) inheritLateUses(st *sessionState) {
+	if s.header.Failover == nil {
+		return
+	}
+	s.inheritUses(st, s.header.ConnectTime)
+	if s.namesakes.isAnySilent(st.unaskedUses()) && !s.t.rt.SeparateSites {
+		s.shareUntil(s.header.ConnectTime)
+	}
+}
+
+// unaskedUses returns the UsedSince of a session state, unless a successor has taken that over.
+func (st *sessionState) unaskedUses() []roaming.ConnectTime {
+	if st.Failover == nil || st.Taken {
+		return nil
+	}
+	return st.Failover.UsedSince
+}
+
+// isAnySilent reports whether one of some namesakes has not answered the latest connect.
+func (n *namesakes) isAnySilent(used []roaming.ConnectTime) bool {
+	return slices.ContainsFunc(used, func(began roaming.ConnectTime) bool {
+		return !slices.Contains(n.answered, began)
+	})
 }
 
 // usedUntil returns the last time at which a client that connects here at a given time can have
@@ -167,13 +218,13 @@ func (s *subscriber) meetNamesakes() {
 	})
 	isNewConnect := s.claimedBy != n.metBy
 	if isNewConnect {
-		isSilent := func(began roaming.ConnectTime) bool {
-			isFromIt := func(c heardClaim) bool { return c.Namesake.Began == began }
-			return !slices.ContainsFunc(answers, isFromIt)
+		n.answered = nil
+		for _, c := range answers {
+			n.answered = append(n.answered, c.Namesake.Began)
 		}
 		// Nobody can say when a namesake was last used that is out of reach, or has been deleted.
 		isHubSilent := r.HasDistantNamesake && !n.hasHeardOfDistant
-		isUnknown := n.mayBeUnheard || isHubSilent || slices.ContainsFunc(r.UsedSince, isSilent)
+		isUnknown := n.mayBeUnheard || isHubSilent || n.isAnySilent(r.UsedSince)
 		if isUnknown && !s.t.rt.SeparateSites {
 			s.shareUntil(h.ConnectTime)
 		}
@@ -229,22 +280,66 @@ func (s *subscriber) restoreNamesakes() {
 // since the session's last connect.
 func (s *subscriber) mayHaveMissedClaims() bool { return s.since <= s.t.relinked }
 
-// mayHaveAbsentNamesake reports whether a neighbour that is away has a subscription with a claim's
-// client id, name and topic, from which the client may have come.
-func (t *table) mayHaveAbsentNamesake(c *roaming.Claim, from roaming.Route) bool {
-	if c.State != roaming.Connecting || c.IsOfSeparateSite {
-		return false
+// mayComeFromUnheard reports whether a claim's client may have used a namesake that cannot answer,
+// and that UsedSince lacks.
+func (s *subscriber) mayComeFromUnheard(cl *claim) bool {
+	continues := s.continuesFor(cl)
+	if continues && cl.hasAbsentNamesake && s.mayHaveMissedClaims() {
+		return true
 	}
-	// The TTLs may keep the two brokers apart, as they do two spokes of a hub.
-	if !from.Allows(1) && !c.Namesake.HasAbsentPeer {
-		return false
-	}
-	for _, l := range t.directory.byClientID[c.ClientID] {
-		// If only the direct link is down, the claim may come from that neighbour by another path.
-		isAway := l.peer != from.Broker() && t.directory.isAbsent(l.peer) && t.network.IsKnown(l.peer)
-		if isAway && !l.Left && l.Topic == c.Namesake.Topic {
+	// A subscription that moves here brings messages from brokers that may have been away while the
+	// client used the namesake. Those brokers may answer only later, or a neighbour answers for them.
+	isMove := !continues || s.header.left() || len(cl.states) > 0 || len(cl.kept) > 0
+	return isMove && cl.conn.Info.FailoverReconnect &&
+		(cl.hasAbsentLogin || s.t.directory.listsSilentNamesake(cl))
+}
+
+// listsSilentNamesake reports whether a neighbour has a subscription with another login than this
+// broker's claim, and could not answer that claim.
+func (d *directory) listsSilentNamesake(cl *claim) bool {
+	for _, l := range d.byClientID[cl.ClientID] {
+		isFromPeer := func(c heardClaim) bool { return c.from.Broker() == l.peer }
+		isSilent := (cl.incomplete || d.isAbsent(l.peer)) &&
+			!slices.ContainsFunc(cl.namesakes, isFromPeer)
+		if isSilent && d.mayBeUsedBy(l, &cl.Claim) && l.latestLogin() != cl.Login {
 			return true
 		}
 	}
 	return false
+}
+
+// mayBeUsedBy reports whether a claim's client may have consumed from a listed subscription.
+func (d *directory) mayBeUsedBy(l *listing, c *roaming.Claim) bool {
+	return !l.Left && l.Topic == c.Namesake.Topic && d.t.network.IsKnown(l.peer)
+}
+
+func (l *listing) latestLogin() string { return cmp.Or(l.claimedLogin, l.Login) }
+
+// noteLogin records the login of a neighbour's claim in its listing.
+func (d *directory) noteLogin(c *roaming.Claim, from roaming.Route) {
+	key := listingKey{peer: from.Broker(), topic: c.Namesake.Topic}
+	if l := d.byClientID[c.ClientID][key]; l != nil {
+		l.claimedLogin = c.Login
+	}
+}
+
+// absentNamesakes returns the answer for the neighbours that are away and have a subscription with
+// a claim's client id, name and topic, from which the client may have come. It is nil without any.
+func (t *table) absentNamesakes(c *roaming.Claim, from roaming.Route) (answer *roaming.Namesake) {
+	if c.State != roaming.Connecting || c.IsOfSeparateSite {
+		return nil
+	}
+	// The TTLs may keep the two brokers apart, as they do two spokes of a hub.
+	if !from.Allows(1) && !c.Namesake.HasAbsentPeer {
+		return nil
+	}
+	for _, l := range t.directory.byClientID[c.ClientID] {
+		// If only the direct link is down, the claim may come from that neighbour by another path.
+		isAway := l.peer != from.Broker() && t.directory.isAbsent(l.peer)
+		if isAway && t.directory.mayBeUsedBy(l, c) {
+			answer = cmp.Or(answer, &roaming.Namesake{Topic: c.Namesake.Topic, IsAbsent: true})
+			answer.HasOtherLogin = answer.HasOtherLogin || l.latestLogin() != c.Login
+		}
+	}
+	return answer
 }

@@ -201,6 +201,7 @@ func (s *subscriber) renewRecord(cl *claim) (hasFormer bool) {
 	for _, st := range cl.states {
 		r.merge(st.Failover)
 		s.shareIfDistant(st, cl.ConnectTime)
+		s.inheritUses(st, cl.ConnectTime)
 	}
 	s.isOnlyCopy = !cl.conn.Info.FailoverReconnect && !h.Unsettled && !h.left()
 	if s.isOnlyCopy {
@@ -244,14 +245,16 @@ func (t *Subscribers) sortClaim(c *roaming.Claim, from roaming.Route, answered f
 	if c.Namesake.IsAbsent {
 		if cl != nil {
 			cl.hasAbsentNamesake = true
+			cl.hasAbsentLogin = cl.hasAbsentLogin || c.Namesake.HasOtherLogin
 		}
 		answered()
 		return
 	}
-	if t.mayHaveAbsentNamesake(c, from) {
+	if absent := t.absentNamesakes(c, from); absent != nil {
 		t.network.Answer(from, roaming.Claim{ClientID: c.ClientID, State: roaming.Offline,
-			Namesake: &roaming.Namesake{Topic: c.Namesake.Topic, IsAbsent: true}})
+			Namesake: absent})
 	}
+	t.directory.noteLogin(c, from)
 	t.directory.noteUse(c, from)
 	t.followLogin(c, from)
 	if cl != nil && cl.Login != c.Login {
