@@ -23,7 +23,7 @@ func newPiecesRun(seed uint64) *churn {
 	c.add("run 30s")
 	hasFaults := seed%2 == 0
 	if hasFaults {
-		c.add("guarantees")
+		c.add("guarantees roaming kept=(topic://T)")
 	} else {
 		c.add("guarantees roaming steady kept=(topic://T)")
 	}
