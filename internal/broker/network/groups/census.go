@@ -281,9 +281,9 @@ func (o *order) apply(c *census, reports []report) {
 			}
 			found[s.Group] = append(found[s.Group], s)
 			if s.Holds {
-				o.noteBroker(s.Broker)
+				o.expectRouteTo(s.Broker, c)
 			}
-			o.noteBroker(s.Next)
+			o.expectRouteTo(s.Next, c)
 		}
 	}
 	for _, k := range c.groups {

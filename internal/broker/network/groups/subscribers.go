@@ -80,9 +80,12 @@ type route struct {
 	cursors   []*queue.Cursor
 	changedAt orderTime // when that broker's consumers last changed
 	movedAt   orderTime // when a link last began or ceased to lead to that broker
-	// missingSince is when the last cursor ended, or the broker was first heard of without a cursor.
+	// missingSince is when the last cursor ended, or censuses began to name the broker without one.
 	missingSince time.Duration
+	namedAt      time.Duration // the end of the last census that named the broker
 	openedAt     time.Duration // since when the route has had a cursor
+	// isOutOfReach means that censuses have named the broker for relinkTime, and no cursor has come.
+	isOutOfReach bool
 }
 
 func newSubscribers() subscribers {
@@ -127,6 +130,23 @@ func (o *order) noteBroker(id message.BrokerID) *route {
 		o.routes[id] = &route{missingSince: now}
 	}
 	return o.routes[id]
+}
+
+// expectRouteTo is called when the census c names a broker whose consumers have a group, or will
+// get it. If that broker has no route, its consumers may be new and their advisories still under
+// way. So the wait for the route begins now, however long ago an earlier route ended.
+func (o *order) expectRouteTo(id message.BrokerID, c *census) {
+	r, now := o.noteBroker(id), o.t.Runtime.Mono()
+	// A waiting subscriber repeats its census within maxPause, so a longer gap begins a new wait.
+	isNewWait := c.began-r.namedAt > 2*maxPause
+	r.namedAt = now
+	switch {
+	case len(r.cursors) > 0, r.isOutOfReach:
+	case isNewWait:
+		r.missingSince = now
+	case now-r.missingSince >= relinkTime:
+		r.isOutOfReach = true
+	}
 }
 
 // awaitsRouteTo reports whether a broker may lack a route only because of a recent change. Where
@@ -211,6 +231,7 @@ func (o *order) addSubscriber(c *queue.Cursor) (isNewPath bool) {
 	r := o.noteBroker(brokerOf(c))
 	if len(r.cursors) == 0 {
 		r.openedAt = o.t.Runtime.Mono()
+		r.isOutOfReach = false
 	}
 	isNewPath = !r.usesLinkOf(c)
 	r.cursors = append(r.cursors, c)
