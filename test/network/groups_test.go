@@ -30,6 +30,7 @@ type groupRun struct {
 	play   func(commands string) string
 
 	homes    []string // of the producers
+	senders  []int    // the producer of each step's message
 	open     []string // consumers
 	all      []string
 	groupOf  map[int]string   // by the number of a message that has not been received
@@ -102,12 +103,33 @@ func (r *groupRun) runFor(duration string) {
 	}
 }
 
-// mustPrecede reports whether a message was sent before another on the same broker, or was
+// mustPrecede reports whether a message reached a broker before another was sent there, or was
 // confirmed before the other was sent.
 func (r *groupRun) mustPrecede(first, second int) bool {
 	all := r.world().Ledger().Order
 	a, b := all[first], all[second]
-	return first < second && (a.At == b.At || (a.Confirmed && a.ConfirmedAt <= b.Sent))
+	isAhead := a.At == b.At && !r.wasUnread(first, second)
+	return first < second && (isAhead || (a.Confirmed && a.ConfirmedAt <= b.Sent))
+}
+
+// wasUnread reports whether a message was still behind a waiting send of its own connection when
+// another connection sent second, and was then confirmed after second. The broker reads a
+// connection's commands in turn, so it could not know of the first message.
+func (r *groupRun) wasUnread(first, second int) bool {
+	all := r.world().Ledger().Order
+	a, b := all[first], all[second]
+	senderOf := func(n int) int { return r.senders[n-groupProducers] }
+	isConfirmedLater := b.Confirmed && (!a.Confirmed || a.ConfirmedAt > b.ConfirmedAt)
+	if senderOf(first) == senderOf(second) || !isConfirmedLater {
+		return false
+	}
+	for n := groupProducers; n < first; n++ {
+		isWaiting := !all[n].Confirmed || all[n].ConfirmedAt > b.Sent
+		if senderOf(n) == senderOf(first) && all[n].Group != a.Group && isWaiting {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *groupRun) run() {
@@ -129,6 +151,7 @@ func (r *groupRun) run() {
 		}
 		group := r.pick("g", "h")
 		r.groupOf[groupProducers+step] = group
+		r.senders = append(r.senders, producer)
 		r.play(fmt.Sprintf("send %s Q n=1 group=%s as P%d", r.homes[producer], group, producer))
 		r.runFor(r.pick("40ms", "100ms", "400ms", "800ms"))
 	}
@@ -147,7 +170,14 @@ func TestGroupsKeepTheirOrderWhileALinkIsSilent(t *testing.T) {
 			s := script.New(script.Options{})
 			r := &groupRun{t: t, random: rand.New(rand.NewPCG(seed, 0)),
 				groupOf: map[int]string{}, received: map[string][]int{}, world: s.World}
+			var played []string
+			defer func() {
+				if t.Failed() {
+					t.Logf("the script:\n%s", strings.Join(played, "\n"))
+				}
+			}()
 			r.play = func(commands string) string {
+				played = append(played, commands)
 				out, err := s.Play(commands)
 				if err != nil {
 					t.Fatalf("%s: %v", commands, err)
