@@ -282,7 +282,7 @@ func (b *Broker) connectParts() {
 	b.Moved = b.subscribers
 	b.consumers.SetNetwork(b.demand)
 	b.network.SetAdvisories(b.advisories)
-	b.network.HandleFetches(b.ServeFetch)
+	b.network.HandleFetches(b.Peering)
 	b.ingress.SetHooks(hooks, b.transactions)
 	b.advisories.Listen()
 	b.LinkChanged.Add(b.cluster.LinkChanged)

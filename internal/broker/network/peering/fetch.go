@@ -1,6 +1,8 @@
 package peering
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,21 +33,16 @@ type fetch struct {
 // ServeFetch implements roaming.FetchHandler.
 func (p *Peering) ServeFetch(queues message.Destination, to message.BrokerID,
 	by *access.Permissions, done func()) {
-	if p.queries.open >= maxOpenQueries || dest.CheckName(queues) != nil {
+	if p.queries.open >= maxOpenQueries {
 		done()
 		return
 	}
 	var open []*fetch
-	for _, d := range p.dests.Candidates(queues.Split()...) {
-		if !d.IsPlainQueue() || d.Queue.Len() == 0 || !by.Has(access.Read, d.Name) {
-			continue
-		}
-		for _, c := range d.Queue.Cursors() {
-			if n, isRoute := c.Sub.(*subscription); isRoute && n.mayLeadTo(to) {
-				f := &fetch{route: n, cursor: cursor{d, c}, before: n.forwards}
-				f.grantCredit()
-				open = append(open, f)
-			}
+	for n, c := range p.fetchedRoutes(queues, to, by) {
+		if c.dest.Queue.Len() > 0 {
+			f := &fetch{route: n, cursor: c, before: n.forwards}
+			f.grantCredit()
+			open = append(open, f)
 		}
 	}
 	p.queries.open++
@@ -53,6 +50,50 @@ func (p *Peering) ServeFetch(queues message.Destination, to message.BrokerID,
 		p.queries.open--
 		done()
 	})
+}
+
+// TakeSuppliers implements roaming.FetchHandler.
+func (p *Peering) TakeSuppliers(queues message.Destination, to message.BrokerID,
+	by *access.Permissions) map[message.BrokerID]bool {
+	all := map[message.BrokerID]bool{}
+	for n := range p.fetchedRoutes(queues, to, by) {
+		maps.Copy(all, n.suppliers)
+		n.suppliers = nil
+	}
+	return all
+}
+
+// noteSupplier records the neighbour from which a message has come that n now passes on.
+func (n *subscription) noteSupplier(m *message.Message) {
+	if !n.p.rt.Roaming || len(m.BrokerPath) == 0 {
+		return
+	}
+	if n.suppliers == nil {
+		n.suppliers = map[message.BrokerID]bool{}
+	}
+	n.suppliers[m.BrokerPath[len(m.BrokerPath)-1]] = true
+}
+
+// fetchedRoutes yields the routes toward a broker, with their cursors in those of the queues that
+// the permissions allow to read.
+func (p *Peering) fetchedRoutes(queues message.Destination, to message.BrokerID,
+	by *access.Permissions) iter.Seq2[*subscription, cursor] {
+	return func(yield func(*subscription, cursor) bool) {
+		if dest.CheckName(queues) != nil {
+			return
+		}
+		for _, d := range p.dests.Candidates(queues.Split()...) {
+			if !d.IsPlainQueue() || !by.Has(access.Read, d.Name) {
+				continue
+			}
+			for _, c := range d.Queue.Cursors() {
+				n, isRoute := c.Sub.(*subscription)
+				if isRoute && n.mayLeadTo(to) && !yield(n, cursor{d, c}) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // mayLeadTo reports whether the subscription is for a broker's consumers, or is a summary route.

@@ -45,6 +45,8 @@ type subscription struct {
 	awaitsLocal   bool   // a message past its TTL was left to a local consumer without a selector
 	// byQueue counts inFlight for each queue. It is nil unless the subscription has SeveralQueues.
 	byQueue map[message.Destination]int
+	// suppliers are the neighbours whose queue messages n has passed on since TakeSuppliers.
+	suppliers map[message.BrokerID]bool
 
 	topics        []*dest.Destination
 	backlog       dest.Backlog

@@ -120,6 +120,7 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	d := p.dests.Find(e.Message.Destination)
 	n.addInFlight()
 	n.forwards++
+	n.noteSupplier(e.Message)
 	n.countForward(d.Name, 1)
 	d.CountDispatched()
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())

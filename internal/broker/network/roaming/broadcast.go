@@ -32,6 +32,8 @@ type broadcast struct {
 	// Fetch, if set, names the queues from which a polling consumer wants a message.
 	Fetch   string `json:"fetch,omitempty"`
 	isAimed bool   // this broker has begun the fetch, and sends it only to some neighbours
+	// suppliers is the result of FetchHandler.TakeSuppliers, on a broker that relays the fetch.
+	suppliers map[message.BrokerID]bool
 }
 
 func (b *broadcast) text() json.RawMessage {
@@ -102,7 +104,7 @@ type Advisories interface {
 type broadcasts struct {
 	advisories Advisories
 	handle     RequestHandler // executes other brokers' requests; may be nil
-	serveFetch FetchHandler   // serves other brokers' fetches; may be nil
+	fetches    FetchHandler   // serves other brokers' fetches; may be nil
 	waiting    []func(bool)   // the callbacks of WhenKnown that share the next broadcast
 }
 
@@ -223,7 +225,7 @@ func (w *Network) sendBroadcasts(x *command, to []*neighbour, d *detour, done fu
 	confirm, unanswered := collect(done)
 	for _, n := range to {
 		*unanswered++
-		if x.Broadcast.text() != nil || w.mustReachSpokes(x.Broadcast) {
+		if x.Broadcast.text() != nil || w.mustReach(n, x.Broadcast) {
 			w.sendBroadcast(n, *x, d, confirm)
 		} else {
 			w.followAdvisories(n, x, d, confirm)
@@ -312,8 +314,7 @@ func (w *Network) onBroadcast(from *neighbour, x *command) (valid bool) {
 	if isBest {
 		*unanswered++
 		leftOut := w.leftOut(from, x, nil)
-		passed := w.afterFetch(from, x, confirm)
-		from.afterDemand(x.route().Broker(), func() { w.passBroadcast(x, leftOut, passed) })
+		from.afterDemand(x.route().Broker(), func() { w.relayBroadcast(from, x, leftOut, confirm) })
 	}
 	return true
 }

@@ -11,13 +11,19 @@ import (
 // when it has forwarded a message for that consumer, or has none. It first waits for the brokers
 // behind it, whose messages pass through its own queue.
 
-// FetchHandler forwards one message of the given queues toward a broker, if the permissions allow
-// reading them. It calls done when the next broker has the message, or if there is no message.
-type FetchHandler func(queues message.Destination, to message.BrokerID, by *access.Permissions,
-	done func())
+// FetchHandler serves other brokers' fetches. It ignores the queues that by may not read.
+type FetchHandler interface {
+	// ServeFetch forwards one message of the queues toward a broker. It calls done when the next
+	// broker has the message, or if there is no message.
+	ServeFetch(queues message.Destination, to message.BrokerID, by *access.Permissions, done func())
+	// TakeSuppliers returns the neighbours whose messages the queues have passed on toward a broker
+	// since the last call.
+	TakeSuppliers(queues message.Destination, to message.BrokerID,
+		by *access.Permissions) map[message.BrokerID]bool
+}
 
 // HandleFetches sets the receiver of other brokers' calls of Fetch.
-func (w *Network) HandleFetches(h FetchHandler) { w.broadcasts.serveFetch = h }
+func (w *Network) HandleFetches(h FetchHandler) { w.broadcasts.fetches = h }
 
 // Fetch implements consumer.Network.
 func (w *Network) Fetch(queues message.Destination, only []message.BrokerID, done func()) {
@@ -33,22 +39,28 @@ func (w *Network) Fetch(queues message.Destination, only []message.BrokerID, don
 	w.passBroadcast(x, leftOut, func(bool) { done() })
 }
 
-// mustReachSpokes reports whether a fetch goes even to a spoke (a peer with no other peer) that has
-// had no new advisory. A hub has too many spokes for that. It asks only the spokes that have just
-// heard of a consumer, and those from which its own consumer has received messages.
-func (w *Network) mustReachSpokes(b *broadcast) bool {
-	return b.Fetch != "" && (b.isAimed || len(w.byPeer) <= w.channels.HubLinks())
+// mustReach reports whether a fetch goes to n even if n is a spoke (a peer with no other peer) that
+// has had no new advisory. A hub has too many spokes to ask them all. It asks only the spokes that
+// have just heard of a consumer, and those whose messages have gone to the consumer's broker since
+// the last fetch, because they may be holding more back.
+func (w *Network) mustReach(n *neighbour, b *broadcast) bool {
+	isHub := len(w.byPeer) > w.channels.HubLinks()
+	return b.Fetch != "" && (!isHub || b.isAimed || b.suppliers[n.Peer])
 }
 
-// afterFetch returns a function that serves the fetch in x, if there is one, and then calls
-// confirm.
-func (w *Network) afterFetch(from *neighbour, x *command, confirm func(bool)) func(bool) {
-	if x.Broadcast.Fetch == "" || w.broadcasts.serveFetch == nil {
-		return confirm
+// relayBroadcast passes a neighbour's broadcast on, serves the fetch in it if there is one, and
+// then calls confirm.
+func (w *Network) relayBroadcast(from *neighbour, x *command, leftOut []message.BrokerID,
+	confirm func(bool)) {
+	h := w.broadcasts.fetches
+	if x.Broadcast.Fetch == "" || h == nil {
+		w.passBroadcast(x, leftOut, confirm)
+		return
 	}
 	queues, _ := message.ParseDestination(x.Broadcast.Fetch, message.Queue) // the name has no options
 	origin := x.route().Broker()
-	return func(incomplete bool) {
-		w.broadcasts.serveFetch(queues, origin, from.Permissions, func() { confirm(incomplete) })
-	}
+	x.Broadcast.suppliers = h.TakeSuppliers(queues, origin, from.Permissions)
+	w.passBroadcast(x, leftOut, func(incomplete bool) {
+		h.ServeFetch(queues, origin, from.Permissions, func() { confirm(incomplete) })
+	})
 }
