@@ -68,10 +68,14 @@ func (n *subscription) noteSupplier(m *message.Message) {
 	if !n.p.rt.Roaming || len(m.BrokerPath) == 0 {
 		return
 	}
+	from := m.BrokerPath[len(m.BrokerPath)-1]
+	if n.suppliers[from] || !n.p.clients.IsNeighbour(from) { // a path may name any broker
+		return
+	}
 	if n.suppliers == nil {
 		n.suppliers = map[message.BrokerID]bool{}
 	}
-	n.suppliers[m.BrokerPath[len(m.BrokerPath)-1]] = true
+	n.suppliers[from] = true
 }
 
 // fetchedRoutes yields the routes toward a broker, with their cursors in those of the queues that
