@@ -135,12 +135,17 @@ func TestASubscriberThatIsFollowedLosesNothing(t *testing.T) {
 		s.add("sub a topic://T as C durable=s; run 2s")
 		for range rounds {
 			at := r.IntN(3)
-			s.add("close C; send %c topic://T n=%d every=1ms; run 10ms", 'a'+at, each)
+			s.add("close C; send %c topic://T n=%d every=1ms failover; run 10ms", 'a'+at, each)
 			s.add("sub %c topic://T as C durable=s prefetch=1 work=1s", 'a'+r.IntN(3))
 			s.add("run %dms", 1+r.IntN(each))
 			s.add([]string{"reset %c-%c", "stall %c->%c", "restart %[2]c"}[r.IntN(3)],
 				'a'+at, 'a'+(at+1+r.IntN(2))%3)
 			s.add("run %dms", 500+r.IntN(3000))
+		}
+		// A broker that has started may hold sends back for 5 s, and may crash again in that time.
+		// Those sends are not confirmed, so the producers repeat them when they reconnect.
+		for _, at := range "abc" {
+			s.add("send %c topic://T n=0 failover", at)
 		}
 		s.add("close C; run 1s; sub a topic://T as C durable=s; run 5m; unique; networkDurables")
 		got, err := script.New(script.Options{}).Play(s.String())
