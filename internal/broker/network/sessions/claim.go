@@ -39,6 +39,9 @@ type lineage struct {
 
 	// Merged is the highest connect time of a session whose subscriptions this one has taken.
 	Merged roaming.ConnectTime `json:"merged,omitempty"`
+	// Asked is the connect time of the latest MQTT connection here that got no Session Present, and so
+	// was asked to subscribe (preview_missed.go). It is 0 in the records of release 0.10.0.
+	Asked roaming.ConnectTime `json:"asked,omitempty"`
 	// Sources hold the messages that have not arrived yet, in their order.
 	Sources []source `json:"sources,omitempty"`
 

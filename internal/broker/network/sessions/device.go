@@ -299,7 +299,7 @@ func (s *Device) acceptLate(st *sessionState) {
 	if st.Preview {
 		s.addPreview(st)
 		if p := s.previewOf(st.from.Broker()); p != nil {
-			s.takeShared([]*sessionState{p})
+			s.takeLatePreview(p)
 		}
 		s.awaitSubscriptions()
 		return

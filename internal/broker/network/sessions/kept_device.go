@@ -116,6 +116,7 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 	if h.Adopted && !s.t.outlivesBrokers() {
 		h.Merged = 0 // the neighbours have merged their parts, but the device has not moved
 	}
+	h.Asked = max(h.lastAsked(), someTime)
 	present = s.succeed(cl, resumed)
 	if before.Adopted && h.Login != before.Login {
 		s.flagBacklog() // no claim of this user has reached the session, wherever the device consumed
@@ -129,6 +130,9 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 	if h.Partial {
 		present = false
 		s.PacketIDs.forgetReceived() // the client may use these packet ids for new messages
+	}
+	if !present {
+		h.Asked = h.ConnectTime
 	}
 	h.Partial = false
 	h.Adopted = false

@@ -26,6 +26,7 @@ import (
 type previews struct {
 	all    []*sessionState // oldest first, one for each broker
 	timer  loop.Timer      // ends the time that the device has to subscribe
+	asking loop.Timer      // repeats askForMissed
 	isDue  bool            // takeShared is about to be called
 	isSent bool            // this session has sent a preview itself, so a pull may come for it
 }
@@ -68,11 +69,20 @@ func (s *Device) openPreviews(cl *claim, before roaming.ConnectTime) (mustSubscr
 			s.addPreview(st)
 		}
 	}
+	for _, p := range slices.Backward(s.previews.all) {
+		s.takeMissed(p)
+	}
 	s.placeSources(func(p *sessionState) bool { return len(s.sharedWith(p)) > 0 })
 	s.takeShared(s.previews.all)
 	s.awaitSubscriptions()
 	// Without Session Present, the device would discard its half of an exchange of QoS 2.
-	if !cl.TakesPreviews || s.header.hasMoved() || s.PacketIDs.hasOpenQoS2() || !s.roams() {
+	if !cl.TakesPreviews || s.PacketIDs.hasOpenQoS2() || !s.roams() {
+		return false
+	}
+	if s.hasMissed() {
+		return true
+	}
+	if s.header.hasMoved() {
 		return false
 	}
 	mayBeWanted := func(p *sessionState) bool {
