@@ -57,6 +57,12 @@ type spoke struct {
 // Number implements lists.Numbered.
 func (s *spoke) Number() uint64 { return s.number }
 
+// SpokeQueue is a queue that a spoke has reported over a link.
+type SpokeQueue struct {
+	Link *channels.Link
+	Name string
+}
+
 type spokeLink struct {
 	*channels.Link
 	role string // "" until the peer has sent it
@@ -236,6 +242,7 @@ func (p *Publisher) onQueues(l *channels.Link, body string) (valid bool) {
 	}
 	var topics []message.Destination
 	for _, name := range names {
+		p.SpokeQueues.Notify(SpokeQueue{Link: l, Name: name})
 		if d := (message.Destination{Kind: message.Queue, Name: name}); !s.has(d) {
 			topics = append(topics, dest.ConsumerAdvisory(p.hub.add(s, d)))
 		}

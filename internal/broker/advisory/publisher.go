@@ -54,6 +54,8 @@ type Deps struct {
 type Publisher struct {
 	// SpokeSyncs is notified before the hub confirms the routes of a spoke's new queues.
 	SpokeSyncs core.Listeners[*channels.Link]
+	// SpokeQueues is notified of each queue or pattern that a spoke reports to this hub.
+	SpokeQueues core.Listeners[SpokeQueue]
 
 	rt        *core.Runtime
 	cfg       Config

@@ -32,6 +32,8 @@ type command struct {
 	Markers []uint64 `json:"markers,omitempty"`
 	// HasSameAsked means that Question.Asked is omitted, as it equals that of the link's last query.
 	HasSameAsked bool `json:"same,omitempty"`
+	// IsOneGroup tells a spoke that Queue is one group on its hub; see SendMode.
+	IsOneGroup bool `json:"exclusive,omitempty"`
 
 	answeredQueue string // the queue that Answer is about; it is not sent
 }
@@ -138,6 +140,23 @@ func (t *Table) SendClock(l *channels.Link) {
 	}
 }
 
+// SendMode tells a spoke that has just reported a queue if that queue is one group. The spoke has
+// missed the advisories of earlier exclusive consumers, and the censuses. Between two such
+// consumers, it would otherwise confirm sends without ordering them.
+func (t *Table) SendMode(l *channels.Link, queue string) {
+	n, o := t.byLink[l], t.find(queue)
+	if n != nil && o != nil && o.isOneGroup && n.shares(queue) {
+		t.send(n, command{Queue: queue, IsOneGroup: true})
+	}
+}
+
+func (t *Table) onOneGroup(from *neighbour, queue string) {
+	d := t.Dests.Find(queueNamed(queue))
+	if d != nil && t.Runtime.Roaming && d.LeasesGroups() && from.shares(queue) {
+		t.open(d).hearOneGroup()
+	}
+}
+
 func (t *Table) linkOpened(l *channels.Link) {
 	t.linkChangedAt = t.Runtime.Mono()
 	n := &neighbour{Link: l}
@@ -201,6 +220,8 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		}
 	case x.Question != nil:
 		return t.onQuestion(n, &x)
+	case x.IsOneGroup:
+		t.onOneGroup(n, x.Queue)
 	case x.ID != 0:
 		t.onMarkers(n, x.Queue, []uint64{x.ID})
 	case x.Markers != nil:

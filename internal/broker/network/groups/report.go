@@ -143,11 +143,19 @@ func (g *group) holders() (all []message.BrokerID) {
 	return all
 }
 
+// hearOneGroup is called when another broker says that the queue is one group. If the queue has
+// subscribers here, they decide that instead.
+func (o *order) hearOneGroup() {
+	mayBeOneGroup := o.hasOwners && !o.isDefault
+	if !o.isOneGroup && mayBeOneGroup && len(o.dest.Queue.Cursors()) == 0 {
+		o.restart(true)
+	}
+}
+
 // hear updates the queue's state from another broker's query.
 func (o *order) hear(q *question) {
-	mayBeOneGroup := o.hasOwners && !o.isDefault
-	if q.IsOneGroup && !o.isOneGroup && mayBeOneGroup && len(o.dest.Queue.Cursors()) == 0 {
-		o.restart(true)
+	if q.IsOneGroup {
+		o.hearOneGroup()
 	}
 	// Sparing censuses may leave out a broker without consumers, which therefore is never missed.
 	if o.hasOwners && (!o.isDefault || len(q.Selectors) > 0) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/advisory"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/network/channels"
@@ -38,6 +39,7 @@ type messageGroups interface {
 	dest.MessageGroups
 	Start()
 	SendClock(l *channels.Link)
+	SendMode(l *channels.Link, queue string)
 	RouteWithdrawn(d *dest.Destination, c *queue.Cursor, buckets network.Buckets)
 }
 
@@ -60,6 +62,7 @@ func (p *Peering) createParts(d Deps) {
 		Channels: d.Channels, Advisories: d.Advisories, SeemsReachable: p.doubts.SeemsReachable},
 		p.cfg.GroupClock)
 	d.Advisories.SpokeSyncs.Add(p.groups.SendClock)
+	d.Advisories.SpokeQueues.Add(func(q advisory.SpokeQueue) { p.groups.SendMode(q.Link, q.Name) })
 }
 
 // MessageGroups returns the hooks of package groups.
