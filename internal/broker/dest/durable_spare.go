@@ -16,6 +16,9 @@ import (
 type spares struct {
 	after    int64 // see SetSpareAfter
 	unneeded bool  // see SetUnneeded
+	isTaken  bool  // see SetTaken
+	// takenUpTo is the broker's sequence when isTaken last ended.
+	takenUpTo uint64
 }
 
 // DeferExpiry says whether the subscription keeps its expired messages. One that is being handed
@@ -25,6 +28,15 @@ func (s *Durable) DeferExpiry(deferred bool) { s.Dest.Queue.KeepsExpired = defer
 // SetSpareAfter says that the messages which have arrived after a time, in ms since the epoch, also
 // go to another subscription of the same subscribers. With 0, none do.
 func (s *Durable) SetSpareAfter(wall int64) { s.spares.after = wall }
+
+// SetTaken says whether the subscribers of a network durable subscription get all that it keeps on
+// their later brokers. The messages of that time stay spare afterwards, when the peer has returned.
+func (s *Durable) SetTaken(isTaken bool) {
+	if s.spares.isTaken && !isTaken {
+		s.spares.takenUpTo = uint64(s.Dest.r.rt.Sequence())
+	}
+	s.spares.isTaken = isTaken
+}
 
 // SetUnneeded says whether other subscriptions have all that a network durable subscription keeps
 // for its peer itself. It then drops those messages while it has no link.
@@ -47,7 +59,9 @@ func (s *Durable) expiresAsSpare(e *queue.Entry) bool {
 		s.History.Consumed(e) // so that no other copy becomes a second dead letter
 	}
 	goesFurther := s.Metadata.Claimed() && len(network.StoredTargets(e.Message)) > 0
-	return s.spares.after != 0 && e.Message.BrokerInTime > s.spares.after && !goesFurther
+	isSpare := s.spares.after != 0 && e.Message.BrokerInTime > s.spares.after
+	wasTaken := message.Position(e.Seq) <= s.spares.takenUpTo
+	return (isSpare || wasTaken) && !goesFurther
 }
 
 // isUnselected reports whether a network durable subscription has a message for nobody: the
@@ -65,19 +79,30 @@ func (s *Durable) isUnselected(m *message.Message, arrived int64) bool {
 // IsForNobody reports whether a topic is sure to have no subscriber for a client's new message.
 func (d *Destination) IsForNobody(m *message.Message) bool {
 	rt := d.r.rt
-	selects := func(c Consumer) bool { return c.Decide(m, 0).Outcome == message.Deliver }
 	mayForward := func(b Bridge) bool {
 		return b.Decide(d, m, 0, rt.Mono(), rt.Mono()).Reason != message.SelectorNoMatch
 	}
+	return d.isOnlyForBridges(m) && !slices.ContainsFunc(d.Bridges, mayForward)
+}
+
+// isOnlyForBridges reports whether a topic's message can have no receivers other than the
+// non-durable subscribers on other brokers.
+func (d *Destination) isOnlyForBridges(m *message.Message) bool {
+	selects := func(c Consumer) bool { return c.Decide(m, 0).Outcome == message.Deliver }
 	return d.Queue == nil && !d.passesOn(m) && !slices.ContainsFunc(d.Consumers, selects) &&
-		!slices.ContainsFunc(d.Bridges, mayForward) && !d.mayHaveDurableFor(m)
+		!d.mayHaveDurableFor(m)
 }
 
 // mayHaveDurableFor reports whether a durable subscriber of a topic, here or on another broker, may
-// select a message that is published on this broker now.
+// get a message that is published on this broker now.
 func (d *Destination) mayHaveDurableFor(m *message.Message) bool {
+	// Routes carry a peer's message further only if it names targets.
+	endsHere := len(m.BrokerPath) > 0 && len(network.Targets(m)) == 0
 	return slices.ContainsFunc(d.Bindings, func(h *Binding) bool {
 		if t := &h.Sub.Metadata; t.Peer != "" {
+			if message.Visited(m.BrokerPath, t.Peer) || (t.Routed && endsHere) {
+				return false
+			}
 			return len(t.Ways) > 0 || !h.Sub.isUnselected(m, d.r.rt.Wall())
 		}
 		return h.Sub.Refuses(m) == ""
@@ -87,10 +112,22 @@ func (d *Destination) mayHaveDurableFor(m *message.Message) bool {
 // wantsOnlySpares reports whether a peer's message has come to a topic only for subscribers that
 // have left this broker.
 func (d *Destination) wantsOnlySpares(m *message.Message) bool {
+	return d.isOnlyFor(m, func(s *Durable) bool { return s.spares.after != 0 })
+}
+
+// isOnlyForMoving is like wantsOnlySpares, but allows subscriptions that are being handed over.
+func (d *Destination) isOnlyForMoving(m *message.Message) bool {
+	isMoving := func(s *Durable) bool { return s.spares.after != 0 || s.Dest.Queue.KeepsExpired }
+	return d.isOnlyFor(m, isMoving) && !d.passesOn(m)
+}
+
+// isOnlyFor reports whether a topic has durable subscribers and no consumer, and all subscriptions
+// that want a peer's message pass a test.
+func (d *Destination) isOnlyFor(m *message.Message, test func(*Durable) bool) bool {
 	if len(m.BrokerPath) == 0 || len(d.Bindings) == len(d.PeerBindings) || len(d.Consumers) > 0 {
 		return false
 	}
 	return !slices.ContainsFunc(d.Bindings, func(h *Binding) bool {
-		return h.Sub.spares.after == 0 && h.Sub.Refuses(m) == ""
+		return !test(h.Sub) && h.Sub.Refuses(m) == ""
 	})
 }

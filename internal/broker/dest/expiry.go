@@ -92,7 +92,17 @@ func (d *Destination) ExpireOnArrival(m *message.Message, w journal.Waiter) bool
 		d.CountReason(message.DuplicateMessage, 1)
 		return true
 	}
+	if d.isOnlyForMoving(m) { // the successor will decide, as for the messages that came in time
+		return false
+	}
 	d.countExpired(m)
+	// A bridge forwards a topic's messages whatever the non-durable subscribers select. One broker
+	// would make no dead letter of a message that none of them wants. If one further on does, the
+	// message is dropped as if it had expired in the bridge's backlog.
+	if d.r.rt.Roaming && len(m.BrokerPath) > 0 && d.isOnlyForBridges(m) {
+		d.ReportDrop(message.Expired, m)
+		return true
+	}
 	cause := ExpiredCause(m)
 	if now := d.r.rt.Wall(); SuggestsClockSkew(m, now) {
 		cause = fmt.Sprintf("%s; sent at %d by the producer's clock, arrived at %d by the broker's"+

@@ -132,12 +132,14 @@ func (d *directory) reviewSpares(peer message.BrokerID) {
 			isSpare[kept] = true
 			p.spare = append(p.spare, kept)
 			kept.SetSpareAfter(allSpare)
+			kept.SetTaken(n == needsNothing)
 			kept.SetUnneeded(n == needsNothing && mayDrop)
 		}
 	}
 	for _, kept := range before {
 		if !isSpare[kept] {
 			kept.SetSpareAfter(0)
+			kept.SetTaken(false)
 			kept.SetUnneeded(false)
 		}
 	}
