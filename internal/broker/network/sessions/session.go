@@ -62,6 +62,8 @@ type header struct {
 	KeepUntil int64 `json:"keepUntil,omitempty"`
 	// GapBefore is when the gap in the session's history ends, in ms since the epoch; 0 without a gap.
 	GapBefore int64 `json:"doubtBefore,omitempty"`
+	// Forgotten is the sessionState.Forgotten of a session that is Taken, or nil if that is unknown.
+	Forgotten *int64 `json:"forgotten,omitempty"`
 	// Failover is nil outside the scope Failover (subscriber_proof.go).
 	Failover *failoverRecord `json:"failover,omitempty"`
 	// WasSeparate means that the subscription has left the scope Failover, and has not been merged

@@ -118,6 +118,8 @@ type sessionState struct {
 	Failover *failoverRecord `json:"failover,omitempty"`
 	// WasSeparate is that of the session's header.
 	WasSeparate bool `json:"wasSeparate,omitempty"`
+	// Continued is that of the subscriber.
+	Continued roaming.ConnectTime `json:"continued,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
 	// backlogs has the kept messages, in a state that this broker has built from its listings.

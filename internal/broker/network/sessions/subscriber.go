@@ -35,6 +35,9 @@ type subscriber struct {
 	// restored is about when it left. forgotten is the latest such time on its earlier brokers.
 	restored, forgotten int64
 	hasLostHistory      bool // a restart lost the history, and nothing was handed over since
+	// continued is the connect time of an absent broker's session, if this session has begun with
+	// that session's kept messages and has merged no unrelated one. Otherwise it is 0.
+	continued roaming.ConnectTime
 	// leftFor is the connect time of the claim for which dest.Durable.SubscriberLeft was called.
 	leftFor roaming.ConnectTime
 	// used is the last time at which the session, or one that it has merged, may have delivered a
@@ -138,6 +141,7 @@ func (s *subscriber) completeState(st *sessionState) {
 	st.Marks = true
 	st.Failover = s.header.Failover
 	st.WasSeparate = s.header.WasSeparate
+	st.Continued = s.continued
 	st.Marked = s.markedMessages().Encode()
 	st.Gap = s.gapForPull()
 	st.Forgotten = max(s.restored, s.forgotten)
@@ -152,9 +156,11 @@ func (s *subscriber) acceptLate(st *sessionState) {
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		s.keepOnly(definitionOf(sub), st)
 		s.endGap(st)
-		isNamesake := (st.WasSeparate || s.header.WasSeparate) && len(st.Subscriptions) > 0
-		if isNamesake && !st.Taken {
-			s.beginGap(s.gapOfAll())
+		if len(st.Subscriptions) > 0 && !st.Taken && st.origin() != s.ownOrigin() {
+			s.continued = 0
+			if st.WasSeparate || s.header.WasSeparate { // st is of a namesake
+				s.beginGap(s.gapOfAll())
+			}
 		}
 	}
 	if _, isMerged := s.mergeLate(st); !isMerged {
@@ -221,6 +227,7 @@ func (s *subscriber) succeed(cl *claim, resumed bool) {
 		s.header.WasSeparate = false
 	}
 	s.markUnclaimedCopy(cl)
+	s.continued = s.continuedAfter(cl)
 	all := slices.Concat(cl.states, cl.kept)
 	replaced := s.keepOnly(s.chooseDefinition(cl.wanted, all), all...)
 	isNew := s.subscriptions[jmsFilter] == nil

@@ -200,16 +200,15 @@ func (d *pullGap) at(now time.Duration) *historyGap {
 func (s *subscriber) missingHistory(cl *claim) *historyGap {
 	h, now := &s.header, s.t.rt.Mono()
 	latest := &sessionState{ConnectTime: h.ConnectTime, Taken: h.Taken}
-	copies, adopted := len(s.subscriptions), h.ConnectTime == someTime || h.WasSeparate
+	adopted := h.ConnectTime == someTime || h.WasSeparate
 	for _, st := range cl.states {
 		if st.ConnectTime > latest.ConnectTime {
 			latest = st
 		}
-		copies += len(st.Subscriptions)
 		adopted = adopted || st.ConnectTime == someTime || (st.WasSeparate && !st.Taken)
 	}
 	// Copies from before sessions could move have collected the same messages, and have no history.
-	if adopted && copies > 1 {
+	if adopted && s.countOrigins(cl) > 1 {
 		return s.gapOfAll()
 	}
 	// Each neighbour of an absent broker says when it lost its link to that broker.
@@ -343,6 +342,9 @@ func (s *subscriber) restoreMarks() {
 			lastSent += producerLead.Milliseconds()
 		}
 		s.restored = min(s.restored, lastSent)
+		if h.Taken && h.Forgotten != nil { // the successor has the history, so the restart has lost none
+			s.restored = *h.Forgotten
+		}
 	}
 	s.announced = s.header.ConnectTime
 	s.hasLostHistory = !s.header.Unsettled && !s.header.left()
@@ -435,6 +437,10 @@ func (s *subscriber) pulled(p *pull) {
 		// successor relies on this session to flag such messages as redelivered before handing them over.
 		s.forgotten = max(s.forgotten, p.Forgotten)
 		s.applyStates()
+	}
+	if h, at := &s.header, max(s.restored, s.forgotten); h.Forgotten == nil || *h.Forgotten != at {
+		h.Forgotten = &at
+		s.save()
 	}
 }
 
