@@ -42,6 +42,9 @@ type lineage struct {
 	// Asked is the connect time of the latest MQTT connection here that got no Session Present, and so
 	// was asked to subscribe (preview_missed.go). It is 0 in the records of release 0.10.0.
 	Asked roaming.ConnectTime `json:"asked,omitempty"`
+	// ClosedToAsk is the connect time of the latest MQTT connection that was closed for a missed
+	// filter. While it exceeds Asked, the device has still to be asked.
+	ClosedToAsk roaming.ConnectTime `json:"closedToAsk,omitempty"`
 	// Sources hold the messages that have not arrived yet, in their order.
 	Sources []source `json:"sources,omitempty"`
 

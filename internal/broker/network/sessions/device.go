@@ -32,6 +32,7 @@ type Device struct {
 	// twin is the broker of another device with this client id, or "" if none is known.
 	twin        message.BrokerID
 	marking     marking
+	question    question
 	lacksExpiry bool // of the latest Request
 }
 
@@ -59,6 +60,7 @@ func (s *Device) Subscribe(sub *Subscription) {
 	if s.t.rt.Stopping() && sub.ownsDurable() && s.durable(sub.Durable) == nil {
 		return // the broker has ignored the consumer, and will not confirm the SUBSCRIBE
 	}
+	s.noteAnswer()
 	s.noteSite(sub)
 	old := s.subscriptions[sub.Filter]
 	isNewDurable := s.subscribe(sub)
@@ -91,7 +93,12 @@ func (s *Device) Repeats(filter string, id *message.MessageID, topic message.Des
 }
 
 // Heard records that the client has sent a packet.
-func (s *Device) Heard() { s.heard = s.t.rt.Tick }
+func (s *Device) Heard() {
+	s.heard = s.t.rt.Tick
+	if s.question.isOpen {
+		s.hearAskedDevice()
+	}
+}
 
 // Publishes is called with each message that the client publishes, once the message has its id.
 func (s *Device) Publishes(m *message.Message) {

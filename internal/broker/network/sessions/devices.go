@@ -162,6 +162,7 @@ func (t *Devices) connectionClosed(c *conn.Conn) {
 	if asDevice(s).lacksExpiry && len(s.subscriptions) > 0 {
 		t.unkept.add(c.ClientID)
 	}
+	asDevice(s).endQuestion(c.Lost)
 	s.front.Detached()
 	s.conn = nil
 	s.front = Front{}

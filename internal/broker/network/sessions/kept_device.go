@@ -131,7 +131,8 @@ func (s *Device) connect(cl *claim, resumed bool) (present bool) {
 		present = false
 		s.PacketIDs.forgetReceived() // the client may use these packet ids for new messages
 	}
-	if !present {
+	s.question = question{isOpen: !present && s.mustAsk()}
+	if !present && !s.question.isOpen {
 		h.Asked = h.ConnectTime
 	}
 	h.Partial = false

@@ -75,11 +75,18 @@ func (s *Device) openPreviews(cl *claim, before roaming.ConnectTime) (mustSubscr
 	s.placeSources(func(p *sessionState) bool { return len(s.sharedWith(p)) > 0 })
 	s.takeShared(s.previews.all)
 	s.awaitSubscriptions()
-	// Without Session Present, the device would discard its half of an exchange of QoS 2.
-	if !cl.TakesPreviews || s.PacketIDs.hasOpenQoS2() || !s.roams() {
+	loop.Stop(&s.previews.asking)
+	if !cl.TakesPreviews || !s.roams() {
 		return false
 	}
-	if s.hasMissed() {
+	// Without Session Present, the device would discard its half of an exchange of QoS 2.
+	if s.PacketIDs.hasOpenQoS2() {
+		if s.hasMissed() {
+			s.previews.asking = s.t.rt.After(askPoll, s.askForMissed)
+		}
+		return false
+	}
+	if s.mustAsk() {
 		return true
 	}
 	if s.header.hasMoved() {

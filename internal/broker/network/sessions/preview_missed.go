@@ -18,9 +18,19 @@ import (
 //   - If the client id is taken for one device, a takes the missed filters.
 //   - Otherwise they may be a second device's. So a closes the connection, and answers the next
 //     CONNECT without Session Present. The filters that the device then repeats move as usual.
+//
+// A connection is closed only once for each missed subscription. After that, every CONNACK asks the
+// device until it has answered, even if the preview is late again.
 
 // askPoll is how often a session checks whether its exchanges of QoS 2 have ended.
 const askPoll = 100 * time.Millisecond
+
+// question is the state of a connection whose CONNACK asks the device for a missed filter. The
+// connection may drop before that CONNACK arrives, so only an answer advances Asked.
+type question struct {
+	isOpen    bool // the device has not answered yet
+	hasSpoken bool // the device has sent a packet after its CONNECT
+}
 
 // lastAsked returns Asked. If that was not stored, the latest connection counts as asked.
 func (l *lineage) lastAsked() roaming.ConnectTime { return cmp.Or(l.Asked, l.ConnectTime) }
@@ -40,6 +50,46 @@ func (s *Device) missedIn(p *sessionState) []*Subscription {
 func (s *Device) hasMissed() bool {
 	return slices.ContainsFunc(s.previews.all, func(p *sessionState) bool {
 		return len(s.missedIn(p)) > 0
+	})
+}
+
+// mustAsk reports whether a CONNACK should ask the device to subscribe, because of a missed filter.
+func (s *Device) mustAsk() bool {
+	return s.header.ClosedToAsk > s.header.lastAsked() || s.hasMissed()
+}
+
+// noteAnswer records that the device has reacted to the open question, if there is one.
+func (s *Device) noteAnswer() {
+	if s.question.isOpen {
+		s.question = question{}
+		s.header.Asked = s.header.ConnectTime
+		s.save()
+	}
+}
+
+// hearAskedDevice handles a packet during an open question. A device that is still active after
+// subscribeTime wants no further filter. Time alone is no answer, as the connection may be dead.
+func (s *Device) hearAskedDevice() {
+	s.question.hasSpoken = true
+	if s.t.rt.Mono()-s.since >= subscribeTime {
+		s.noteAnswer()
+	}
+}
+
+// endQuestion is called when the connection has closed. A DISCONNECT counts as an answer, or a
+// device that connects only briefly and never subscribes would be asked at every connect.
+func (s *Device) endQuestion(isLost bool) {
+	if s.question.hasSpoken && !isLost && !s.t.rt.Stopping() {
+		s.noteAnswer()
+	}
+	s.question = question{}
+}
+
+// hasNewlyMissed reports whether a filter is missed for which no connection has been closed yet.
+func (s *Device) hasNewlyMissed() bool {
+	isNew := func(sub *Subscription) bool { return sub.ConnectTime > s.header.ClosedToAsk }
+	return slices.ContainsFunc(s.previews.all, func(p *sessionState) bool {
+		return slices.ContainsFunc(s.missedIn(p), isNew)
 	})
 }
 
@@ -82,10 +132,12 @@ func (s *Device) takeLatePreview(p *sessionState) {
 func (s *Device) askForMissed() {
 	loop.Stop(&s.previews.asking)
 	switch {
-	case s.conn == nil || !s.isHere() || !s.hasMissed():
+	case s.conn == nil || !s.isHere() || s.question.isOpen || !s.hasNewlyMissed():
 	case s.PacketIDs.hasOpenQoS2(): // the next CONNACK would have to say Session Present
 		s.previews.asking = s.t.rt.After(askPoll, s.askForMissed)
 	default:
+		s.header.ClosedToAsk = s.header.ConnectTime
+		s.save()
 		s.DropWill()
 		s.conn.CloseFor(message.LinkStolen, "client "+s.header.ClientID+" must subscribe again,"+
 			" because its client id has subscribed on another broker during an outage (followDevices)")
