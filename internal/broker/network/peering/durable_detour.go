@@ -14,33 +14,39 @@ import (
 // takes a detour of its own, while the other topics go on. A topic for which no path is known
 // waits, with the reason that the link has given.
 
-// A search for a detour that has no answer is repeated at growing intervals.
+// A wildcard may have very many such topics, so they take turns. Each step floods a few searches,
+// and rescans the backlog once for all the paths that have been found since the last step.
 const (
-	firstDetourSearch = 5 * time.Second
-	lastDetourSearch  = 5 * time.Minute
+	searchesPerStep = 8
+	detourStep      = 250 * time.Millisecond
+)
+
+// A search has no negative answer, so each round gives the waiting topics another turn. The pause
+// between two rounds grows.
+const (
+	firstDetourRound = 5 * time.Second
+	lastDetourRound  = 5 * time.Minute
 )
 
 // detour is the state of a topic that a link on a handover's path does not carry.
 type detour struct {
-	path    []message.BrokerID   // nil while none is known
-	why     message.Reason       // of the latest refusal
-	refused [][]message.BrokerID // the paths that have not carried the topic
-	// isDraining means that messages are still in flight on the refused path. They will come back, and
-	// later messages of the topic must not overtake them.
-	isDraining   bool
+	topic        string
+	path         []message.BrokerID   // nil while none is known
+	why          message.Reason       // of the latest refusal
+	refused      [][]message.BrokerID // the paths that have not carried the topic
+	hasTurn      bool                 // the detour is in remoteHandover.turns
+	isNeeded     bool                 // a message has asked for the path since the last round
 	cancelSearch func()
 }
 
-// pathOf returns the path for a topic's messages, or why they must wait.
+// pathOf returns the path for a topic's messages, or nil and why they must wait.
 func (h *remoteHandover) pathOf(topic message.Destination) ([]message.BrokerID, message.Reason) {
-	switch d := h.detours[topic.Name]; {
-	case d == nil:
+	d := h.detours[topic.Name]
+	if d == nil {
 		return h.path, ""
-	case d.path == nil || d.isDraining:
-		return nil, d.why
-	default:
-		return d.path, ""
 	}
+	d.isNeeded = true
+	return d.path, d.why
 }
 
 // avoid takes a topic off a path that does not carry it, and looks for another path.
@@ -49,21 +55,18 @@ func (h *remoteHandover) avoid(topic message.Destination, path []message.BrokerI
 	h.noteRefusal()
 	d := h.detours[topic.Name]
 	if d == nil {
-		d = &detour{cancelSearch: func() {}}
+		d = &detour{topic: topic.Name, cancelSearch: func() {}}
 		h.detours[topic.Name] = d
-	}
-	if d.isDraining { // an earlier message has had the same refusal
-		return
 	}
 	d.path = nil
 	d.why = why
-	d.isDraining = h.inFlight[topic.Name] > 0
+	d.isNeeded = true
 	// A path that refuses again may be the answer to the next search too, so that search must wait.
 	if !d.hasTried(path) {
 		d.refused = append(d.refused, path)
-		h.seek(topic.Name)
+		h.giveTurn(d)
 	}
-	h.seekLater()
+	h.roundLater()
 }
 
 func (d *detour) hasTried(path []message.BrokerID) bool {
@@ -72,66 +75,102 @@ func (d *detour) hasTried(path []message.BrokerID) bool {
 	})
 }
 
-// seek looks for the detour of a topic. It first tries the path on which the successor's broker
-// advertises the subscription, which costs no flood and may lead through brokers of 0.10.0.
-func (h *remoteHandover) seek(name string) {
-	d := h.detours[name]
-	if h.tryAdvertised(d) {
-		return
+func (h *remoteHandover) giveTurn(d *detour) {
+	if !d.hasTurn {
+		d.hasTurn = true
+		h.turns = append(h.turns, d)
+		h.stepSoon()
 	}
-	d.cancelSearch()
-	topic := message.Destination{Kind: message.Topic, Name: name}
-	d.cancelSearch = h.via.FindPath(h.path[len(h.path)-1], topic, func(path []message.BrokerID) {
-		h.take(d, path)
-	})
 }
 
-// tryAdvertised takes the advertised path as a detour, unless that path has refused the topic.
-func (h *remoteHandover) tryAdvertised(d *detour) bool {
-	path := h.p.pathForTopic(h.via, h.path, h.topic)
-	if path == nil || d.hasTried(path) {
-		return false
+// offer notes a path for a topic that has none. The next step begins to use the path.
+func (h *remoteHandover) offer(d *detour, path []message.BrokerID) {
+	if d.path == nil {
+		h.found[d.topic] = path
+		h.stepSoon()
 	}
-	d.cancelSearch()
-	timer := h.p.rt.After(0, func() { h.take(d, path) }) // the queue may be dispatching
-	d.cancelSearch = func() { loop.Stop(&timer) }
-	return true
 }
 
-// take begins to use a detour. It rescans in the same event, or a new message could go first.
-func (h *remoteHandover) take(d *detour, path []message.BrokerID) {
-	d.path = path
+func (h *remoteHandover) stepSoon() {
+	if h.stepTimer == nil {
+		h.stepTimer = h.p.rt.After(0, h.step) // the queue may be dispatching
+	}
+}
+
+// step seeks paths for the topics whose turn it is, and begins to use the paths that are known.
+func (h *remoteHandover) step() {
+	// The path on which the successor's broker advertises the subscription comes first. It costs no
+	// flood, and may lead through brokers of 0.10.0.
+	advertised := h.p.pathForTopic(h.via, h.path, h.topic)
+	searches := 0
+	for searches < searchesPerStep && len(h.turns) > 0 {
+		d := h.turns[0]
+		h.turns = h.turns[1:]
+		d.hasTurn = false
+		switch {
+		case d.path != nil || h.found[d.topic] != nil:
+		case advertised != nil && !d.hasTried(advertised):
+			h.found[d.topic] = advertised
+		default:
+			searches++
+			d.cancelSearch()
+			d.cancelSearch = h.via.FindPath(h.path[len(h.path)-1], h.topic, d.topic,
+				func(path []message.BrokerID) { h.offer(d, path) })
+		}
+	}
+	hasNewPath := false
+	for name, path := range h.found {
+		// Messages in flight on the refused path will come back, and later ones must not overtake them.
+		if h.inFlight[name] == 0 {
+			h.detours[name].path = path
+			delete(h.found, name)
+			hasNewPath = true
+		}
+	}
+	h.stepTimer = nil
+	if hasNewPath || searches > 0 {
+		h.stepTimer = h.p.rt.After(detourStep, h.step)
+	}
+	if hasNewPath {
+		h.rescan() // in this event, or a new message could go first
+	}
+}
+
+func (h *remoteHandover) roundLater() {
+	if h.roundTimer == nil {
+		h.roundPause = min(max(firstDetourRound, 2*h.roundPause), lastDetourRound)
+		h.roundTimer = h.p.rt.After(h.roundPause, h.round)
+	}
+}
+
+// round deletes the detours whose messages have gone, and gives the waiting topics another turn.
+func (h *remoteHandover) round() {
+	h.roundTimer = nil
+	for _, name := range slices.Sorted(maps.Keys(h.detours)) {
+		d := h.detours[name]
+		switch {
+		case !d.isNeeded && h.inFlight[name] == 0:
+			// The last round's rescan has passed no message of the topic, so none can be overtaken.
+			d.cancelSearch()
+			delete(h.detours, name)
+			delete(h.found, name)
+		case d.path == nil:
+			h.giveTurn(d)
+			h.roundLater()
+		}
+		d.isNeeded = false
+	}
+	h.turns = slices.DeleteFunc(h.turns, func(d *detour) bool { return h.detours[d.topic] != d })
 	h.rescan()
 }
 
-// waitingTopics returns the names of the topics that have no path, sorted.
-func (h *remoteHandover) waitingTopics() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(h.detours)), func(name string) bool {
-		return h.detours[name].path != nil
-	})
-}
-
-func (h *remoteHandover) seekLater() {
-	if h.searchTimer != nil {
-		return
-	}
-	h.searchPause = min(max(firstDetourSearch, 2*h.searchPause), lastDetourSearch)
-	h.searchTimer = h.p.rt.After(h.searchPause, func() {
-		h.searchTimer = nil
-		for _, name := range h.waitingTopics() {
-			h.seek(name)
-			h.seekLater()
-		}
-	})
-}
-
 // Retry implements sessions.Handover. The waiting topics begin again on the handover's own path,
-// whose lists may have changed.
+// whose lists may have changed. They keep their turns, or frequent calls would starve the last.
 func (h *remoteHandover) Retry() {
-	for _, name := range h.waitingTopics() {
-		if d := h.detours[name]; !d.isDraining {
-			d.cancelSearch()
-			delete(h.detours, name)
+	for name, d := range h.detours {
+		if d.path == nil && h.found[name] == nil && h.inFlight[name] == 0 {
+			d.path = h.path
+			d.refused = nil
 		}
 	}
 	if h.hasRefused {
@@ -146,16 +185,14 @@ func (h *remoteHandover) landed(topic message.Destination) {
 		return
 	}
 	delete(h.inFlight, topic.Name)
-	if d := h.detours[topic.Name]; d != nil && d.isDraining {
-		d.isDraining = false
-		if d.path != nil {
-			h.rescan()
-		}
+	if h.found[topic.Name] != nil {
+		h.stepSoon()
 	}
 }
 
 func (h *remoteHandover) stopSearches() {
-	loop.Stop(&h.searchTimer)
+	loop.Stop(&h.stepTimer)
+	loop.Stop(&h.roundTimer)
 	for _, d := range h.detours {
 		d.cancelSearch()
 	}
@@ -189,11 +226,15 @@ func (p *Peering) offerRefused(l *channels.Link) {
 
 // rerouteRefusing is called when a network subscription for a destination has opened. Its path may
 // carry the messages that a handover's path refuses.
-func (p *Peering) rerouteRefusing(d message.Destination) {
+func (p *Peering) rerouteRefusing(topic message.Destination) {
 	for _, h := range p.refusing {
-		if h.topic == d {
-			for _, name := range h.waitingTopics() {
-				h.tryAdvertised(h.detours[name])
+		if h.topic != topic {
+			continue
+		}
+		path := p.pathForTopic(h.via, h.path, topic)
+		for _, d := range h.detours {
+			if path != nil && !d.hasTried(path) {
+				h.offer(d, path)
 			}
 		}
 	}

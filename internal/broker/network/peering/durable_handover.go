@@ -53,8 +53,8 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 			via = p.clients
 		}
 		if !via.IsNeighbour(send.Peer.ID) {
-			send.Refuse(message.Errorf(message.Unavailable, "broker %s does not pass a subscriber's"+
-				" messages on to %.200s", p.rt.Name, path[0]))
+			send.Refuse(message.Errorf(message.Unavailable, "broker %s %s to %.200s", p.rt.Name,
+				roaming.DoesNotRelay, path[0]))
 		} else if err := via.Carry(path, m.Clone(), send.Answer); err != nil {
 			send.Refuse(err)
 		}
@@ -99,7 +99,8 @@ func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 
 // HandOver implements sessions.Handovers.
 func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID,
-	id store.DestID, key int64, wasRefused bool, settled func(error)) (sessions.Handover, error) {
+	id store.DestID, key int64, wasRefused bool, settled func(seq uint64, err error),
+) (sessions.Handover, error) {
 	if from.HandingOver() {
 		from.Bridge.Close("its subscriber has moved")
 	}
@@ -110,14 +111,15 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 		path = p.forwardPath(path)
 	}
 	topic := from.Dest.Name
-	if wasRefused || !via.Carries(path[0], topic) {
+	if wasRefused || !via.Forwards(path[0]) {
 		if other := p.pathForTopic(via, path, topic); other != nil {
 			path = other
 		}
 	}
 	p.handovers++
 	h := &remoteHandover{p: p, via: via, topic: topic, path: path, settled: settled,
-		detours: map[string]*detour{}, inFlight: map[string]int{},
+		inFlight: map[string]int{},
+		detours:  map[string]*detour{}, found: map[string][]message.BrokerID{},
 		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 	// Keep advertising the subscriber, so that peers still forward the messages that they hold for it.
@@ -176,21 +178,25 @@ type remoteHandover struct {
 	id, to  message.ConsumerID
 	topic   message.Destination // of the subscription; it may be a pattern
 	path    []message.BrokerID
-	settled func(error)
+	settled func(seq uint64, err error)
 	bytes   int64 // the size of the messages in flight
 	// hasRefused means that no open link has carried one of the messages.
 	hasRefused bool
 
-	inFlight    map[string]int     // counts the messages in flight, by the name of their topic
-	detours     map[string]*detour // by the name of the topic
-	searchTimer loop.Timer
-	searchPause time.Duration
+	inFlight map[string]int     // counts the messages in flight, by the name of their topic
+	detours  map[string]*detour // by the name of the topic
+	turns    []*detour          // the detours that await a search, in the order of their turns
+	// found has the paths that the next step begins to use, by the name of the topic.
+	found      map[string][]message.BrokerID
+	stepTimer  loop.Timer
+	roundTimer loop.Timer
+	roundPause time.Duration
 }
 
 // Stop implements sessions.Handover.
 func (h *remoteHandover) Stop() {
 	h.stopSearches()
-	h.settled = func(error) {}
+	h.settled = func(uint64, error) {}
 	if h.hasRefused {
 		lists.Remove(&h.p.refusing, h)
 	}
@@ -199,7 +205,7 @@ func (h *remoteHandover) Stop() {
 
 // Closed implements network.Closer.
 func (h *remoteHandover) Closed(why string) {
-	h.p.rt.Soon(func() { h.settled(message.Errorf(message.Unavailable, "%s", why)) })
+	h.p.rt.Soon(func() { h.settled(0, message.Errorf(message.Unavailable, "%s", why)) })
 }
 
 func (*remoteHandover) Gate(time.Duration) message.Decision { return message.Decision{} }
@@ -235,7 +241,12 @@ func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
 			return
 		}
 		h.bytes -= size
-		if why := roaming.TopicRefusal(err); why != "" {
+		why := roaming.TopicRefusal(err)
+		if why == "" && roaming.WasNotPassedOn(err) && !slices.Equal(path, h.path) {
+			// The detour is unusable. A new handover would only choose the same detour again.
+			why = h.detours[topic.Name].why
+		}
+		if why != "" {
 			h.avoid(topic, path, why)
 			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Returned)
 			h.landed(topic)
@@ -245,7 +256,7 @@ func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
 			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Acked)
 		}
 		h.landed(topic)
-		h.settled(err)
+		h.settled(x.Ref.Seq, err)
 	}
 	err := h.via.Carry(path, m, done)
 	if err != nil {

@@ -75,8 +75,19 @@ func TopicRefusal(err error) message.Reason {
 	return message.Reason(why)
 }
 
-// cannotForward is part of the protocol, because other brokers read it in TopicRefusal.
-const cannotForward = "cannot forward a subscriber's message"
+// WasNotPassedOn reports whether err says that a broker on the path of Carry has not sent the
+// message to the next broker, for whatever reason.
+func WasNotPassedOn(err error) bool {
+	return err != nil &&
+		(strings.Contains(err.Error(), cannotForward) || strings.Contains(err.Error(), DoesNotRelay))
+}
+
+// These parts of error texts belong to the protocol, because other brokers read them.
+const (
+	cannotForward = "cannot forward a subscriber's message"
+	// DoesNotRelay is in the refusal of a message that has come over a link outside the scope.
+	DoesNotRelay = "does not pass a subscriber's messages on"
+)
 
 // Carry sends a message of a durable subscription that is moving to the last broker of path. If it
 // returns no error, it later calls done with that broker's answer. m must not be shared.

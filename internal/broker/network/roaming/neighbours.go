@@ -100,8 +100,9 @@ type Network struct {
 	seen   generations[int] // by the id of a flooded command: the hops that it had left
 	latest generations[connect]
 	echoes map[uint64]*echo
-	// searches has the callbacks of FindPath, by the id of the search.
-	searches map[uint64]func(path []message.BrokerID)
+
+	searches     map[uint64]openSearch // by the id of the search
+	seenSearches generations[int]      // like seen, from which searches must not evict the claims
 
 	batch      batch
 	broadcasts broadcasts
@@ -120,14 +121,15 @@ func New(rt *core.Runtime, links *channels.Table, scope Scope) *Network {
 	w := &Network{rt: rt, channels: links, scope: scope, byLink: map[*channels.Link]*neighbour{},
 		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
 		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{},
-		outside: map[message.BrokerID]bool{}, searches: map[uint64]func([]message.BrokerID){}}
+		outside: map[message.BrokerID]bool{}, searches: map[uint64]openSearch{}}
 	if scope == Demand {
 		w.sessions = noSessions{}
+	} else {
+		links.Handle(string(scope)+pathSuffix, w.onPathSearch)
 	}
 	links.Opened.Add(w.opened)
 	links.Closed.Add(w.closed)
 	links.Handle(string(scope), w.receive)
-	links.Handle(string(scope)+pathSuffix, w.onPathSearch)
 	return w
 }
 

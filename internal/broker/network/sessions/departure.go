@@ -26,16 +26,22 @@ const (
 	lastSearch  = 5 * time.Minute
 	// progressInterval is the least time between two progress reports that are not Done.
 	progressInterval = 500 * time.Millisecond
+	// maxDueStall is how long the successor waits while only messages from after its pull leave. The
+	// earlier ones may have expired or have no path. The next claim causes a pull that counts them
+	// again, so this time must be shorter than firstSearch.
+	maxDueStall = firstSearch - time.Second
+	// allMessages is due from a subscription that is still being filled, and cannot be counted.
+	allMessages = math.MaxInt64
 )
 
 // Handovers moves the messages of a durable subscription to its successor.
 type Handovers interface {
 	// HandOver forwards the messages of from along a path until Stop is called. It calls settled for
-	// each message, in an event of its own. After an error the caller must call Stop. If wasRefused is
-	// set, it prefers a path on which the successor is advertised. A topic that a link on the path
-	// excludes takes another path, or waits. That is no error.
+	// each message, with the sequence of its entry, in an event of its own. After an error the caller
+	// must call Stop. If wasRefused is set, it prefers a path on which the successor is advertised. A
+	// topic that a link on the path excludes takes another path, or waits. That is no error.
 	HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
-		key int64, wasRefused bool, settled func(error)) (Handover, error)
+		key int64, wasRefused bool, settled func(seq uint64, err error)) (Handover, error)
 	// HandOverLocally moves the messages of from within the broker, until from.EndDiversion. It calls
 	// emptied during the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
@@ -54,15 +60,16 @@ type Handover interface {
 
 // departure is the state of a session that has left.
 type departure struct {
-	s        *session
-	pull     *pull // the successor's latest pull, or nil
-	to       roaming.Route
-	running  map[*dest.Durable]Handover
-	due      map[*dest.Durable]int64 // how many messages of the pulled source are still to go
-	dueUpTo  uint64                  // the broker sequence when due was counted
-	reported time.Duration           // the time of the last progress report
-	search   time.Duration           // the wait until the next claim that seeks the successor
-	timer    loop.Timer              // for that claim, or for the end of the session
+	s          *session
+	pull       *pull // the successor's latest pull, or nil
+	to         roaming.Route
+	running    map[*dest.Durable]Handover
+	due        map[*dest.Durable]int64 // how many messages of the pulled source are still to go
+	dueUpTo    uint64                  // the broker sequence when due was counted
+	dueMovedAt time.Duration           // when due was last counted or lowered
+	reported   time.Duration           // the time of the last progress report
+	search     time.Duration           // the wait until the next claim that seeks the successor
+	timer      loop.Timer              // for that claim, or for the end of the session
 
 	copyTimer loop.Timer // reports progress while kept messages are being copied
 	isEnding  bool       // the session is frozen, and ends when it is empty
@@ -234,6 +241,7 @@ func (d *departure) onPull(p *pull, from roaming.Route) {
 	d.to = from
 	d.due = map[*dest.Durable]int64{}
 	d.dueUpTo = uint64(s.t.rt.Sequence())
+	d.dueMovedAt = s.t.rt.Mono()
 	h.Taken = !h.Divided
 	h.OfflineSince = s.t.rt.Wall()
 	if h.Taken { // the successor has stored the history
@@ -306,7 +314,7 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 		awaitsMain := isMain && only.ConnectTime == s.header.ConnectTime
 		awaited := awaitsMain || (only != nil && only.ConnectTime == times[i])
 		if awaited && durable.IsFilling() {
-			d.due[durable] = math.MaxInt64
+			d.due[durable] = allMessages
 		} else if awaited && durable.Size() > 0 {
 			d.due[durable] = durable.Size()
 		}
@@ -318,7 +326,7 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 			continue
 		}
 		handover, err := s.t.handovers.HandOver(durable, s.t.network, d.to.Path, to.ID, to.Key,
-			d.wasRefused, func(err error) { d.settled(durable, err) })
+			d.wasRefused, func(seq uint64, err error) { d.settled(durable, seq, err) })
 		if err != nil {
 			return false
 		}
@@ -327,7 +335,7 @@ func (d *departure) handOver(sub *Subscription, to successor) bool {
 	return true
 }
 
-func (d *departure) settled(durable *dest.Durable, err error) {
+func (d *departure) settled(durable *dest.Durable, seq uint64, err error) {
 	if err != nil {
 		// The other path may fail too, so the handovers take the two paths in turn.
 		_, isRefusal := errors.AsType[*message.Throwable](err)
@@ -340,16 +348,26 @@ func (d *departure) settled(durable *dest.Durable, err error) {
 	if !awaited {
 		return
 	}
-	d.due[durable] = left - 1
-	isDone := left <= 1 && !d.hasDueInFlight(durable)
-	if isDone || isDrained(durable) { // messages that expire are never settled
+	now := d.s.t.rt.Mono()
+	switch {
+	case isDrained(durable): // messages that expire are never settled
 		delete(d.due, durable)
+	case left == allMessages:
+	case message.Position(seq) > d.dueUpTo:
+		// A message from after the pull has overtaken a topic that waits for its detour.
+		if now > d.dueMovedAt+maxDueStall && !d.hasDueInFlight(durable) {
+			delete(d.due, durable)
+		}
+	case left == 1:
+		delete(d.due, durable)
+	default:
+		d.due[durable] = left - 1
+		d.dueMovedAt = now
 	}
 	d.reportProgress()
 }
 
-// hasDueInFlight reports whether a message from before the pull is still unconfirmed. Later
-// messages of other topics may have overtaken it on a faster path, and have been counted instead.
+// hasDueInFlight reports whether a message from before the pull is still unconfirmed.
 func (d *departure) hasDueInFlight(durable *dest.Durable) (found bool) {
 	durable.Dest.Queue.EachHeld(func(e *queue.Entry) {
 		found = found || (e.Owner == any(durable.Bridge) && message.Position(e.Seq) <= d.dueUpTo)
