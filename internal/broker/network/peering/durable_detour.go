@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 )
 
@@ -47,6 +48,20 @@ func (h *remoteHandover) pathOf(topic message.Destination) ([]message.BrokerID, 
 	}
 	d.isNeeded = true
 	return d.path, d.why
+}
+
+// whyToAvoid returns a reason if the error of a message means that its topic must leave a path.
+func (h *remoteHandover) whyToAvoid(topic message.Destination, path []message.BrokerID,
+	err error) message.Reason {
+	switch why := roaming.WhyNotCarried(err); {
+	case roaming.ConcernsTopic(why):
+		return why
+	case why != "" && !slices.Equal(path, h.path):
+		// The detour is unusable. A new handover would only choose the same detour again.
+		return h.detours[topic.Name].why
+	default:
+		return ""
+	}
 }
 
 // avoid takes a topic off a path that does not carry it, and looks for another path.

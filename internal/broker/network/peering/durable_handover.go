@@ -53,8 +53,7 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 			via = p.clients
 		}
 		if !via.IsNeighbour(send.Peer.ID) {
-			send.Refuse(message.Errorf(message.Unavailable, "broker %s %s to %.200s", p.rt.Name,
-				roaming.DoesNotRelay, path[0]))
+			send.Refuse(via.NotCarried(path[0], message.NotTarget)) // the link is outside the scope
 		} else if err := via.Carry(path, m.Clone(), send.Answer); err != nil {
 			send.Refuse(err)
 		}
@@ -241,12 +240,7 @@ func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
 			return
 		}
 		h.bytes -= size
-		why := roaming.TopicRefusal(err)
-		if why == "" && roaming.WasNotPassedOn(err) && !slices.Equal(path, h.path) {
-			// The detour is unusable. A new handover would only choose the same detour again.
-			why = h.detours[topic.Name].why
-		}
-		if why != "" {
+		if why := h.whyToAvoid(topic, path, err); why != "" {
 			h.avoid(topic, path, why)
 			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Returned)
 			h.landed(topic)

@@ -2,6 +2,8 @@ package roaming
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -62,40 +64,34 @@ func ConcernsTopic(why message.Reason) bool {
 	return why == message.Excluded || why == message.NotIncluded || why == message.AccessDenied
 }
 
-// TopicRefusal returns the reason if err says that a link on the path of Carry does not carry the
-// message's topic, and otherwise "". Only the text of an error crosses a link.
-func TopicRefusal(err error) message.Reason {
-	if err == nil || !strings.Contains(err.Error(), cannotForward) {
-		return ""
-	}
-	_, why, _ := strings.CutLast(err.Error(), ": ")
-	if !ConcernsTopic(message.Reason(why)) {
-		return ""
-	}
-	return message.Reason(why)
+// notCarriedClass and a reason code are the class of the exception with which a broker on the path
+// of Carry refuses to pass a message on. Only the class and the text of an error cross a link.
+const notCarriedClass = "hopwire.NotCarried."
+
+// NotCarried returns the error of a broker that does not pass a message on to the next broker.
+func (w *Network) NotCarried(next message.BrokerID, why message.Reason) error {
+	text := fmt.Sprintf("broker %s cannot forward a subscriber's message to %.200s: %s", w.rt.Name,
+		next, why)
+	return message.Errorf(message.Unavailable, "%w", &message.Throwable{
+		Class: notCarriedClass + string(why), Message: text, Kind: message.Unavailable})
 }
 
-// WasNotPassedOn reports whether err says that a broker on the path of Carry has not sent the
-// message to the next broker, for whatever reason.
-func WasNotPassedOn(err error) bool {
-	return err != nil &&
-		(strings.Contains(err.Error(), cannotForward) || strings.Contains(err.Error(), DoesNotRelay))
+// WhyNotCarried returns the reason if err is from NotCarried, on any broker, and otherwise "".
+func WhyNotCarried(err error) message.Reason {
+	if t, ok := errors.AsType[*message.Throwable](err); ok {
+		if why, found := strings.CutPrefix(t.Class, notCarriedClass); found {
+			return message.Reason(why)
+		}
+	}
+	return ""
 }
-
-// These parts of error texts belong to the protocol, because other brokers read them.
-const (
-	cannotForward = "cannot forward a subscriber's message"
-	// DoesNotRelay is in the refusal of a message that has come over a link outside the scope.
-	DoesNotRelay = "does not pass a subscriber's messages on"
-)
 
 // Carry sends a message of a durable subscription that is moving to the last broker of path. If it
 // returns no error, it later calls done with that broker's answer. m must not be shared.
 func (w *Network) Carry(path []message.BrokerID, m *message.Message, done func(error)) error {
 	n, refusal := w.carrierOf(path[0], m)
 	if n == nil {
-		return message.Errorf(message.Unavailable, "broker %s %s to %.200s: %s", w.rt.Name,
-			cannotForward, path[0], cmp.Or(refusal, message.BridgeDown))
+		return w.NotCarried(path[0], cmp.Or(refusal, message.BridgeDown))
 	}
 	network.SetTargets(m, path[1:])
 	n.Carrier.Carry(m, done)
