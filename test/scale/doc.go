@@ -6,6 +6,7 @@
 //	make scale CASE=shops SPOKES=250                  the figures for 250 shops
 //	make scale CASE=shops FLAGS='-connector routed'   with another connector in the shops
 //	make scale CASE=shops FLAGS=-own-ids              with a client id for each shop's subscriber
+//	HOPWIRE_CLIENTS=own-broker make scale CASE=shops  with one client id, on separate sites
 //	make scale CASE=shops FLAGS=-stay                 keeps the network running, with a console
 //	make scale CASE=shops FLAGS='-profile DIR'        writes the hub's profiles of each phase
 //	make scale CASE=fleet DEVICES=5000                MQTT devices behind a hub
