@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -148,6 +149,7 @@ func (b *builder) network(n *bean) *Network {
 	out.MessageTTL = out.ConsumerTTL
 	n.ttl("consumerTTL", &out.ConsumerTTL)
 	n.ttl("messageTTL", &out.MessageTTL)
+	out.AdvisoryPrefetch = cmp.Or(out.AdvisoryPrefetch, out.Prefetch)
 	b.checkNetwork(n, out)
 	b.checkVirtualDemand(n, out)
 	if !b.links(n, out) {
