@@ -109,7 +109,7 @@ func TestAcceptorStartsItsHalfWithTheInitiatorsSettings(t *testing.T) {
 		"2 SessionInfo 1",
 		"3 ProducerInfo 1:1 ",
 		"4 ConsumerInfo 1:1 topic://ActiveMQ.Advisory.Consumer.>," +
-			"ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic prefetch=77 async=true",
+			"ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic prefetch=1000 async=true",
 	})
 	if a.opts.ConsumerTTL != 3 || a.opts.MessageTTL != 4 || a.Status().State != Running {
 		t.Errorf("options %+v, state %v", a.opts, a.Status().State)

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -149,7 +148,6 @@ func (b *builder) network(n *bean) *Network {
 	out.MessageTTL = out.ConsumerTTL
 	n.ttl("consumerTTL", &out.ConsumerTTL)
 	n.ttl("messageTTL", &out.MessageTTL)
-	out.AdvisoryPrefetch = cmp.Or(out.AdvisoryPrefetch, out.Prefetch)
 	b.checkNetwork(n, out)
 	b.checkVirtualDemand(n, out)
 	if !b.links(n, out) {

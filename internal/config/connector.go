@@ -77,7 +77,7 @@ type Network struct {
 	Unbalanced               bool // balanceQueues="false"
 
 	Prefetch         int
-	AdvisoryPrefetch int // never 0: a 0 in the file means Prefetch
+	AdvisoryPrefetch int // 0 leaves the choice to the bridge
 	AdvisoryAckPct   int
 	AlwaysSyncSend   bool
 	UseCompression   bool

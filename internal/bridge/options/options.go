@@ -75,7 +75,8 @@ type Options struct {
 	Unbalanced bool
 	// PrefetchSize is the window of each subscription, in messages. Default 1000, at least 1.
 	PrefetchSize int32
-	// AdvisoryPrefetchSize is the window of the advisory consumer; 0 is PrefetchSize.
+	// AdvisoryPrefetchSize is the window of the advisory consumer. With the default, 0, the window is
+	// PrefetchSize, but at least 1000.
 	AdvisoryPrefetchSize int32
 	// AdvisoryAckPercentage is the share of the advisory window that triggers an acknowledgement.
 	// Default 75, 1 to 100.
@@ -260,12 +261,18 @@ func (o *Options) AdvisoryTopic() message.Destination {
 	return message.Destination{Kind: message.Topic, Name: text}
 }
 
+// minAdvisoryPrefetch is the smallest window for advisories, unless the user sets one. A small
+// prefetchSize is meant to spread messages over workers. ActiveMQ applies it to advisories too, but
+// a slow link then carries only a few for each round trip, and the bridge's view of the peer's
+// consumers falls behind without limit.
+const minAdvisoryPrefetch = 1000
+
 // AdvisoryPrefetch returns the window of the advisory consumer.
 func (o *Options) AdvisoryPrefetch() int32 {
 	if o.AdvisoryPrefetchSize > 0 {
 		return o.AdvisoryPrefetchSize
 	}
-	return o.PrefetchSize
+	return max(o.PrefetchSize, minAdvisoryPrefetch)
 }
 
 // RemoteLogin returns the credentials with which the bridge logs in on the peer.

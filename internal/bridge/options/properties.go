@@ -247,6 +247,10 @@ func (o *Options) Properties(self message.BrokerInfo) string {
 	}
 	topic := o.AdvisoryTopic().Name
 	values["destinationFilter"], _, _ = strings.Cut(topic, ","+network.TempQueueAdvisory)
+	// ActiveMQ and Hopwire 0.10 read 0 as prefetchSize, for their half of a duplex bridge.
+	if window := o.AdvisoryPrefetch(); window != o.PrefetchSize {
+		values["advisoryPrefetchSize"] = strconv.Itoa(int(window))
+	}
 	switch o.InDoubtTimeout {
 	case DefaultInDoubtTimeout: // the peer applies its own default
 	case NeverTimeout:

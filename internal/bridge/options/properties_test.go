@@ -1,6 +1,7 @@
 package options
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 	"testing"
@@ -44,6 +45,21 @@ func TestSettingsAreSentToThePeerButCredentialsAreNot(t *testing.T) {
 	o.UserName, o.Password, o.RemotePassword = "", "", ""
 	if !reflect.DeepEqual(got, o) {
 		t.Errorf("got  %+v\nwant %+v\n%s", got, o, text)
+	}
+}
+
+func TestASmallPrefetchDoesNotNarrowTheAdvisoryWindowOnEitherSide(t *testing.T) {
+	for _, c := range []struct{ prefetch, advisory, want int32 }{
+		{1, 0, 1000}, {1000, 0, 1000}, {5000, 0, 5000}, {1, 1, 1}, {1000, 7, 7},
+	} {
+		o := Default(5)
+		o.PrefetchSize = c.prefetch
+		o.AdvisoryPrefetchSize = c.advisory
+		sent := FromProperties(o.Properties(message.BrokerInfo{}))
+		onActiveMQ := cmp.Or(sent.AdvisoryPrefetchSize, sent.PrefetchSize)
+		if o.AdvisoryPrefetch() != c.want || onActiveMQ != c.want {
+			t.Errorf("%+v: the window is %d here and %d on ActiveMQ", c, o.AdvisoryPrefetch(), onActiveMQ)
+		}
 	}
 }
 

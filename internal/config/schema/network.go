@@ -81,7 +81,7 @@ var connectorAttributes = []Attribute{
 	attr("prefetchSize", Int, "1000", Supported, "the prefetch of each of the bridge's subscriptions").
 		from(1).strict(),
 	attr("advisoryPrefetchSize", Int, "0", Supported,
-		"the prefetch for advisories. 0 means prefetchSize").from(0),
+		"the prefetch for advisories. 0 means prefetchSize, but at least 1000").from(0),
 	attr("advisoryAckPercentage", Int, "75", Supported,
 		"the share of the advisory prefetch that is acknowledged at a time").within(1, 100),
 	attr("dispatchAsync", Bool, "true", NoEffect, "dispatch is always asynchronous"),
