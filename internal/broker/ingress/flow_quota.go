@@ -77,14 +77,15 @@ func (in *Ingress) waitsAt(s *Send) *dest.Destination {
 //
 // A quota may be full of messages that wait for the very peer, whose quota is full of messages for
 // this broker. So that both go on, a forward waits only for the backlog that it would join.
-func (in *Ingress) passesQuota(d *dest.Destination, m *message.Message) bool {
-	q := d.FullQuota()
+func (in *Ingress) passesQuota(d *dest.Destination, s *Send) bool {
+	m, q := s.Message, d.FullQuota()
 	if q == nil {
 		return true
 	}
 	if d.Queue != nil {
 		isEmpty := d.SharesQuota() && d.StoredCount() == 0
-		return (isEmpty && d.HasSubscribers()) || awaitsOnlyPeers(d, q) || in.passesBacklog(d, q, m)
+		return (isEmpty && d.HasSubscribers()) || awaitsOnlyPeers(d, q) || in.passesBacklog(d, q, m) ||
+			in.isExchange(d, q, s.Peer.ID)
 	}
 	var backlog int64
 	for _, h := range d.Bindings {
@@ -115,6 +116,13 @@ func awaitsOnlyPeers(d *dest.Destination, q *dest.Quota) bool {
 		isForwarded = isForwarded && byBridge
 	})
 	return isForwarded && hasRoomForForwards(d, q)
+}
+
+// isExchange reports whether a full queue accepts a peer's messages, because its own forwards wait
+// for that peer. Each of the two brokers could otherwise wait for the other for good. Other senders
+// stop at the limit, so the two queues cannot both reach twice the limit.
+func (in *Ingress) isExchange(d *dest.Destination, q *dest.Quota, peer message.BrokerID) bool {
+	return in.peering.AwaitsPeer(d, peer) && hasRoomForForwards(d, q)
 }
 
 // isPendingForBridges reports whether messages are in flight while a local consumer is idle,

@@ -25,14 +25,14 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	}
 	k := classOf(d, s)
 	if d.Queue != nil {
-		return k == stored && !d.IsVirtual() && d.FullQuota() != nil && in.passesQuota(d, s.Message) &&
+		return k == stored && !d.IsVirtual() && d.FullQuota() != nil && in.passesQuota(d, s) &&
 			in.shortage(d, k) == ""
 	}
 	if k&stored != 0 {
 		if in.StoreFull(d) || in.commits.CommitsQueued() || in.journal.Backlogged() {
 			return false
 		}
-		if in.fullDestination(d, k, d) != nil || !in.passesQuota(d, s.Message) {
+		if in.fullDestination(d, k, d) != nil || !in.passesQuota(d, s) {
 			return false
 		}
 	}

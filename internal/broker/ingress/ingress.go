@@ -77,6 +77,8 @@ type Peering interface {
 	RouteDuplicate(d *dest.Destination, s *Send)
 	// StoresFor reports whether a network durable subscription for a peer would keep a topic message.
 	StoresFor(topic *dest.Destination, m *message.Message, peer message.BrokerID) bool
+	// AwaitsPeer reports whether a queue's persistent forwards to a peer are overdue or blocked.
+	AwaitsPeer(queue *dest.Destination, peer message.BrokerID) bool
 	// PublishAdvisory publishes an advisory message that a peer has forwarded.
 	PublishAdvisory(m *message.Message)
 	// ForwardsStatically reports whether a static bridge forwards a destination.

@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/dest"
@@ -35,6 +36,16 @@ func (n *subscription) congestion(d *dest.Destination, m *message.Message) netwo
 		return network.Uncongested
 	}
 	return n.congestible.Congestion(d.Name, m.Persistent)
+}
+
+// AwaitsPeer implements ingress.Peering.
+func (Hooks) AwaitsPeer(d *dest.Destination, peer message.BrokerID) bool {
+	const persistent = true
+	return slices.ContainsFunc(d.Queue.Cursors(), func(c *queue.Cursor) bool {
+		n, isBridge := c.Sub.(*subscription)
+		return isBridge && n.sub.Peer == peer && n.congestible != nil &&
+			n.congestible.Congestion(d.Name, persistent) != network.Uncongested
+	})
 }
 
 // yields reports whether the subscription's peer is congested, and another subscriber should take
