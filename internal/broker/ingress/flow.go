@@ -123,7 +123,8 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 		return finished
 	}
 	in.block(q, s, k, reason)
-	if s.Peer != nil && (d.Queue == nil || d.SharesQuota() || d.FullQuota() != nil || d.IsOrdered()) {
+	hasLimit := d.SharesQuota() || d.FullQuota() != nil || in.cfg.StoreLimitBytes > 0
+	if s.Peer != nil && (d.Queue == nil || hasLimit || d.IsOrdered()) {
 		q.transit = append(q.transit, s)
 	}
 	return waiting

@@ -15,7 +15,7 @@ import (
 // messages may also exceed the limit that stops clients by one page.
 
 // passesInTransit reports whether a peer's send proceeds although a topic's memory is full, or a
-// quota (see passesQuota).
+// quota (see passesQuota), or the store (see passesStoreUsage).
 func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	if s.Peer == nil || d.Name != s.Name || s.purpose == Later {
 		return false
@@ -25,11 +25,12 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	}
 	k := classOf(d, s)
 	if d.Queue != nil {
-		return k == stored && !d.IsVirtual() && d.FullQuota() != nil && in.passesQuota(d, s) &&
-			in.shortage(d, k) == ""
+		isAtLimit := d.FullQuota() != nil || in.OverStoreLimit(d)
+		return k == stored && !d.IsVirtual() && isAtLimit && in.canWrite() &&
+			in.passesStoreUsage(d, s.Message) && in.passesQuota(d, s)
 	}
 	if k&stored != 0 {
-		if in.StoreFull(d) || in.commits.CommitsQueued() || in.journal.Backlogged() {
+		if !in.canWrite() || !in.passesStoreUsage(d, s.Message) {
 			return false
 		}
 		if in.fullDestination(d, k, d) != nil || !in.passesQuota(d, s) {
@@ -47,6 +48,32 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	return !d.MemoryBeyond(queue.PageBytes) || !in.bridgesLag(d, s.Message, k)
 }
 
+// canWrite reports whether the disk can take another message now, whatever the user's limits say.
+func (in *Ingress) canWrite() bool {
+	j := in.journal
+	return j.Storage().Space().Unavailable == "" && !j.DiskFullWith(0) && !j.Backlogged() &&
+		!in.commits.CommitsQueued()
+}
+
+// passesStoreUsage reports whether a peer's stored message enters d as far as storeUsage is
+// concerned.
+//
+// After an outage, two brokers may both have reached that limit with messages for each other. So
+// that both go on, a destination with a subscriber accepts a forward that joins no backlog. Each
+// queue and each durable subscription thus exceeds the limit by at most one message.
+func (in *Ingress) passesStoreUsage(d *dest.Destination, m *message.Message) bool {
+	if !in.OverStoreLimit(d) {
+		return true
+	}
+	if d.Queue != nil {
+		return d.StoredCount() == 0 && d.HasSubscribers()
+	}
+	return !slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
+		return h.Sub.Size() > 0 &&
+			(h.Sub.Bridge == nil || in.peering.StoresFor(d, m, h.Sub.Metadata.Peer))
+	})
+}
+
 // isAwaited reports whether a peer's send enters a full queue, because the queue's consumers wait
 // for an earlier message of a group. isFirst means that the send would overtake no other.
 func (in *Ingress) isAwaited(d *dest.Destination, s *Send, isFirst bool) bool {
@@ -62,12 +89,8 @@ func (in *Ingress) isAwaited(d *dest.Destination, s *Send, isFirst bool) bool {
 
 // maxExcess returns by how many bytes each peer's awaited messages may exceed a queue's limits.
 func (in *Ingress) maxExcess(d *dest.Destination, s *Send) int64 {
-	if j := in.journal; s.stores(d) {
-		// Limits can be exceeded, but the disk cannot.
-		isWritable := j.Storage().Space().Unavailable == "" && !j.DiskFullWith(0)
-		if !isWritable || j.Backlogged() || in.commits.CommitsQueued() {
-			return 0
-		}
+	if s.stores(d) && !in.canWrite() { // limits can be exceeded, but the disk cannot
+		return 0
 	}
 	if q := d.FullQuota(); q != nil {
 		return min(q.LimitBytes, queue.PageBytes)
