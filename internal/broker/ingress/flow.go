@@ -94,7 +94,8 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 		return proceed
 	}
 	isFirst := q.predecessor(s) == nil
-	if (isFirst && in.passesInTransit(d, s)) || in.isAwaited(d, s, isFirst) {
+	passes := isFirst && in.passesInTransit(d, s) && !q.isBehindItsPeer(s)
+	if passes || in.isAwaited(d, s, isFirst) {
 		return proceed
 	}
 	return in.blockOrRefuse(q, at, s, k, reason)

@@ -9,7 +9,7 @@ func (in *Ingress) BlocksForwards(d *dest.Destination) bool {
 	if in.HasBlocked(d) && in.dests.StoresAt(d.Name) && in.StoreFull(d) {
 		return true
 	}
-	if q := d.FullQuota(); q != nil { // the exceptions are those of passesQuota
+	if q := d.FullQuota(); q != nil { // passesQuota lets a message pass at once in these two cases
 		isEmpty := d.SharesQuota() && d.StoredCount() == 0
 		if !isEmpty && !awaitsOnlyPeers(d, q) {
 			return true

@@ -90,7 +90,7 @@ func (in *Ingress) passesQuota(d *dest.Destination, s *Send) bool {
 	var backlog int64
 	for _, h := range d.Bindings {
 		switch {
-		case h.Sub.Bridge == nil:
+		case keepsAll(h):
 			backlog += h.QuotaBytes()
 		case in.peering.StoresFor(d, m, h.Sub.Metadata.Peer):
 			// In a ring, all these may be full at once. Clients stop at the limit and forwards at twice

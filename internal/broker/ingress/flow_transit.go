@@ -25,12 +25,11 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	}
 	k := classOf(d, s)
 	if d.Queue != nil {
-		isAtLimit := d.FullQuota() != nil || in.OverStoreLimit(d)
-		return k == stored && !d.IsVirtual() && isAtLimit && in.canWrite() &&
-			in.passesStoreUsage(d, s.Message) && in.passesQuota(d, s)
+		return k == stored && !d.IsVirtual() && in.isAtLimit(d) && in.canWrite() &&
+			in.passesStoreUsage(d, s) && in.passesQuota(d, s)
 	}
 	if k&stored != 0 {
-		if !in.canWrite() || !in.passesStoreUsage(d, s.Message) {
+		if !in.canWrite() || !in.passesStoreUsage(d, s) {
 			return false
 		}
 		if in.fullDestination(d, k, d) != nil || !in.passesQuota(d, s) {
@@ -55,24 +54,37 @@ func (in *Ingress) canWrite() bool {
 		!in.commits.CommitsQueued()
 }
 
+// forwardsBeyondPercent is by how much of storeUsage peers' messages may exceed that limit. They
+// may always exceed it by a page.
+const forwardsBeyondPercent = 5
+
 // passesStoreUsage reports whether a peer's stored message enters d as far as storeUsage is
 // concerned.
 //
 // After an outage, two brokers may both have reached that limit with messages for each other. So
-// that both go on, a destination with a subscriber accepts a forward that joins no backlog. Each
-// queue and each durable subscription thus exceeds the limit by at most one message.
-func (in *Ingress) passesStoreUsage(d *dest.Destination, m *message.Message) bool {
+// that both go on, a destination with a subscriber accepts a forward that joins no backlog, and a
+// queue exchanges messages as in isExchange. Such messages may stay, for example as dead letters,
+// so they have a limit of their own.
+func (in *Ingress) passesStoreUsage(d *dest.Destination, s *Send) bool {
 	if !in.OverStoreLimit(d) {
 		return true
 	}
-	if d.Queue != nil {
-		return d.StoredCount() == 0 && d.HasSubscribers()
+	limit := in.cfg.StoreLimitBytes
+	if in.StoreUsedBytes()-limit >= max(limit/100*forwardsBeyondPercent, queue.PageBytes) {
+		return false
 	}
-	return !slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
+	if d.Queue != nil {
+		return (d.StoredCount() == 0 && d.HasSubscribers()) || in.peering.AwaitsPeer(d, s.Peer.ID)
+	}
+	return len(d.Bindings) > 0 && !slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
 		return h.Sub.Size() > 0 &&
-			(h.Sub.Bridge == nil || in.peering.StoresFor(d, m, h.Sub.Metadata.Peer))
+			(keepsAll(h) || in.peering.StoresFor(d, s.Message, h.Sub.Metadata.Peer))
 	})
 }
+
+// keepsAll reports whether a durable subscription keeps each message that it selects. Only a
+// network durable subscription with a bridge leaves out those that come from its peer's side.
+func keepsAll(h *dest.Binding) bool { return h.Sub.Bridge == nil || h.Sub.HandingOver() }
 
 // isAwaited reports whether a peer's send enters a full queue, because the queue's consumers wait
 // for an earlier message of a group. isFirst means that the send would overtake no other.
@@ -124,21 +136,54 @@ func (in *Ingress) bridgesLag(d *dest.Destination, m *message.Message, k class) 
 	})
 }
 
+// isBehindItsPeer reports whether a queue has blocked an earlier send of a new send's peer. The new
+// send must not pass that one, because both may belong to one message group.
+func (q *blockedSends) isBehindItsPeer(s *Send) bool {
+	return q.dest.Queue != nil && s.Peer != nil &&
+		slices.ContainsFunc(q.transit, func(x *Send) bool { return q.has(x) && x.Peer.ID == s.Peer.ID })
+}
+
+// waitedOnlyForOrder reports whether a blocked send has space in its own class. It waits in the
+// class of an earlier send of its producer.
+func (in *Ingress) waitedOnlyForOrder(q *blockedSends, s *Send) bool {
+	own := classOf(q.dest, s)
+	if own == s.wait.class || in.copiesAwaitPeers(q.dest) {
+		return false
+	}
+	_, reason := in.bottleneck(q.dest, own)
+	return reason == ""
+}
+
 // unblockInTransit resumes the peers' sends for which passesInTransit is true, keeping each peer's
 // order, and those for which isAwaited is true.
 func (in *Ingress) unblockInTransit(q *blockedSends, budget *int) {
+	hasLeft := func(s *Send) bool { return !q.has(s) }
+	if d := q.dest; d.Queue != nil && !d.IsOrdered() && !in.isAtLimit(d) {
+		// No send can pass. Forwards often wait for a slow disk, so do not look at each of them.
+		if n := q.len(); n == 0 || len(q.transit) > 2*n+fewHoles {
+			q.transit = slices.DeleteFunc(q.transit, hasLeft)
+		}
+		return
+	}
 	var stopped []message.BrokerID
 	for _, s := range q.transit {
 		if !q.has(s) || *budget == 0 {
 			continue
 		}
-		switch isFirst := !slices.Contains(stopped, s.Peer.ID); {
-		case isFirst && in.passesInTransit(q.dest, s), in.isAwaited(q.dest, s, isFirst):
+		isFirst := !slices.Contains(stopped, s.Peer.ID)
+		passes := isFirst && (in.passesInTransit(q.dest, s) || in.waitedOnlyForOrder(q, s))
+		switch {
+		case passes || in.isAwaited(q.dest, s, isFirst):
 			*budget--
 			in.resume(q, s)
 		case isFirst:
 			stopped = append(stopped, s.Peer.ID)
 		}
 	}
-	q.transit = slices.DeleteFunc(q.transit, func(s *Send) bool { return !q.has(s) })
+	q.transit = slices.DeleteFunc(q.transit, hasLeft)
+}
+
+// isAtLimit reports whether a destination has reached a quota or storeUsage.
+func (in *Ingress) isAtLimit(d *dest.Destination) bool {
+	return d.FullQuota() != nil || in.OverStoreLimit(d)
 }
