@@ -191,13 +191,16 @@ func refusedBridge(p *plan) staged {
 const smallStore = `<systemUsage><systemUsage><storeUsage><storeUsage limit="2 mb"/></storeUsage>
 	</systemUsage></systemUsage>`
 
-// One queue without a consumer fills the store of a broker through which other messages pass.
+// One queue without a consumer fills the store of a broker through which other messages pass. Its
+// last message takes the store so far beyond the limit that peers' messages are blocked too.
 func fullStore(p *plan) staged {
 	f := &p.flows[aQueue]
 	name := pick(p.rnd, p.path(f.from, f.to))
 	p.edit(name, func(b *plannedBroker) { b.elements = smallStore })
-	return staged{begin: "send " + name + " no.audit as Audit body=100000 n=" +
-		pick(p.rnd, []string{"21", "30"}) + "\nrun 1s", end: "sub " + name + " no.audit as Auditor stays",
+	send := "send " + name + " no.audit as Audit "
+	begin := send + "body=100000 n=19\n" + send + "body=1500000\n" +
+		send + "body=100000 n=" + pick(p.rnd, []string{"0", "9"}) + "\nrun 1s"
+	return staged{begin: begin, end: "sub " + name + " no.audit as Auditor stays",
 		victim: f, culprits: []string{"no.audit"}, reasons: "STORE_FULL"}
 }
 
