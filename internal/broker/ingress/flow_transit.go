@@ -69,7 +69,7 @@ func (in *Ingress) passesStoreUsage(d *dest.Destination, s *Send) bool {
 	if !in.OverStoreLimit(d) {
 		return true
 	}
-	limit := in.cfg.StoreLimitBytes
+	limit := in.cfg.StoreLimitBytes / 100 * int64(d.Policy.Memory.StoreHighWaterPercent)
 	if in.StoreUsedBytes()-limit >= max(limit/100*forwardsBeyondPercent, queue.PageBytes) {
 		return false
 	}
