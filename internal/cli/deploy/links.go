@@ -58,6 +58,18 @@ func (h *host) waitsForMaster() bool {
 	return s != nil && s.Waits != "" && (s.WaitKind == manage.WaitsForMaster || s.Group != nil)
 }
 
+// slavesAmong returns the migrated hosts that wait for this host's store. A master that restarts
+// quickly can win the store's lock again. Its slaves have then not tried their new files, and one
+// of them may take over with those files when the master is restored.
+func (h *host) slavesAmong(hosts []*host) []*host {
+	if h.status == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), func(other *host) bool {
+		return other.migrated == nil || !other.waitsForMaster() || !other.sharesStoreWith(h)
+	})
+}
+
 // notLinkedAgain is notJoined for a migrated host whose broker answers.
 func (h *host) notLinkedAgain(all []*host) string {
 	serving := h

@@ -45,3 +45,21 @@ func TestAMigratedHostHasJoinedWhenItsEarlierBridgesRun(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheSlavesOfAFailedMasterAreRestoredWithIt(t *testing.T) {
+	migrated := func(s manage.Status) *host {
+		return &host{migrated: &layout{}, status: &status{Status: s}}
+	}
+	slaveOf := func(broker string) *host {
+		return migrated(manage.Status{Broker: broker, Waits: "it waits",
+			WaitKind: manage.WaitsForMaster})
+	}
+	master, slave := migrated(manage.Status{Broker: "pair"}), slaveOf("pair")
+	earlier := []*host{slaveOf("other"), slave, migrated(manage.Status{Broker: "third"}), {}}
+	if got := master.slavesAmong(earlier); len(got) != 1 || got[0] != slave {
+		t.Errorf("%d hosts are restored with the master, want only its slave", len(got))
+	}
+	if got := (&host{}).slavesAmong(earlier); len(got) != 0 {
+		t.Errorf("%d hosts are restored with a broker that does not answer", len(got))
+	}
+}

@@ -184,7 +184,7 @@ func (d *deployment) restartEach(ctx context.Context, hosts []*host) error {
 			// are in doubt.
 			return d.giveUp(ctx, err, append([]*host{h}, hosts[:i]...))
 		case err != nil:
-			return d.giveUp(ctx, err, []*host{h})
+			return d.giveUp(ctx, err, append([]*host{h}, h.slavesAmong(hosts[:i])...))
 		}
 		err = d.noteDone(ctx, h)
 		if err != nil {
