@@ -89,8 +89,10 @@ func (in *Ingress) passesQuota(d *dest.Destination, s *Send) bool {
 	}
 	var backlog int64
 	for _, h := range d.Bindings {
+		// A subscription that is being handed over does not count. Two handovers in opposite directions
+		// would wait for each other.
 		switch {
-		case keepsAll(h):
+		case h.Sub.Bridge == nil:
 			backlog += h.QuotaBytes()
 		case in.peering.StoresFor(d, m, h.Sub.Metadata.Peer):
 			// In a ring, all these may be full at once. Clients stop at the limit and forwards at twice

@@ -78,13 +78,9 @@ func (in *Ingress) passesStoreUsage(d *dest.Destination, s *Send) bool {
 	}
 	return len(d.Bindings) > 0 && !slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
 		return h.Sub.Size() > 0 &&
-			(keepsAll(h) || in.peering.StoresFor(d, s.Message, h.Sub.Metadata.Peer))
+			(h.Sub.Bridge == nil || in.peering.StoresFor(d, s.Message, h.Sub.Metadata.Peer))
 	})
 }
-
-// keepsAll reports whether a durable subscription keeps each message that it selects. Only a
-// network durable subscription with a bridge leaves out those that come from its peer's side.
-func keepsAll(h *dest.Binding) bool { return h.Sub.Bridge == nil || h.Sub.HandingOver() }
 
 // isAwaited reports whether a peer's send enters a full queue, because the queue's consumers wait
 // for an earlier message of a group. isFirst means that the send would overtake no other.
