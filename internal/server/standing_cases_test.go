@@ -46,13 +46,17 @@ func (r *standingRun) expectFindings(patterns ...string) {
 	}
 }
 
+// fillHub takes the hub's store so far beyond its limit that peers' messages are blocked too.
+const fillHub = "send hub audit n=19 body=100000\nsend hub audit body=1500000\n"
+
 func withSmallStore(p *plan) {
 	p.edit("hub", func(b *plannedBroker) { b.elements = smallStore })
 }
 
 func TestAFullStoreAndAnUnrelatedQueueAreTwoFindings(t *testing.T) {
 	inHub(t, 3, withSmallStore, func(r *standingRun) {
-		r.play("sub hub sales as C1\nsub hub stock as C2\nsend hub audit n=25 body=100000\nrun 1s\n" +
+		r.play("sub hub sales as C1\nsub hub stock as C2\n" + fillHub +
+			"send hub audit n=5 body=100000\nrun 1s\n" +
 			"send s1 sales n=100\nsend s2 sales n=200\nsend s3 stock n=120\nsend s3 typo n=7\nrun 3m")
 		r.expectFindings(`^critical the store of hub is full of queue://audit, which has no consumer;`+
 			` 420 messages of 2 queues wait on s1, s2, s3, and sends to 3 destinations are blocked$`,
@@ -66,7 +70,7 @@ func TestMoreFindingsThanAListHoldsAreStillOneCause(t *testing.T) {
 		for q := range queues {
 			r.play(fmt.Sprintf("sub hub q%d as C%[1]d", q))
 		}
-		r.play("send hub audit n=21 body=100000\nrun 1s")
+		r.play(fillHub + "run 1s")
 		for i := range 4 * queues {
 			r.play(fmt.Sprintf("send s%d q%d n=3", 1+i/queues, i%queues))
 		}
@@ -107,7 +111,8 @@ func TestFullQueuesThatWaitForEachOtherNameTheTTL(t *testing.T) {
 			brokers: map[string]plannedBroker{
 				"a": {policy: full, links: []plannedLink{duplex("b"), {to: "f"}}},
 				"b": {policy: full, links: []plannedLink{duplex("d"), {to: "f"}}}}})
-		r.play("send d Q n=2 body=192000\nsub f Q as C\nrun 3m")
+		// With fewer messages, the two queues would have room to exchange them.
+		r.play("send d Q n=4 body=192000\nsub f Q as C\nrun 3m")
 		r.expectFindings(`^critical .*TTL`)
 	})
 }
