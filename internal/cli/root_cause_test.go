@@ -34,7 +34,8 @@ func TestAQueueThatFillsAHubIsOneFinding(t *testing.T) {
 			</systemUsage></systemUsage>`})
 	spokes := map[string]*broker.Broker{"sales": startSpoke(t, "east", hub, `duplex="true"`),
 		"stock": startSpoke(t, "west", hub, `duplex="true"`)}
-	body := make([]byte, 2_200_000)
+	// Forwards to a queue with a consumer may exceed storeUsage by 1 MB, so exceed that too.
+	body := make([]byte, 3_300_000)
 	_, _ = rand.Read(body) // The store would compress zeros.
 	audit := must.Get(openSession(t, hub.URL()).Producer(t.Context(), client.Queue("audit")))(t)
 	must.OK(t, audit.Send(t.Context(), client.NewBytes(body)))
