@@ -212,6 +212,24 @@ step(
   { user: { ...viewer }, failures: /401/ }, // the clock stays with the page of its user
 );
 
+step("a list of all brokers stops asking a broker that refuses the login", async (page) => {
+  await visit(page, "");
+  const [{ console: address }] = (await api(page, "at/mq3/roster?local=true")).brokers;
+  const why = `${address.replace(/\/$/, "")} refuses the login: wrong password`;
+  const json = {
+    complete: false,
+    unanswered: [{ broker: "mq3", why }],
+    total: 0,
+    items: [],
+    brokers: [],
+  };
+  await page.route("**/api/v1/all/destinations?*", (route) => route.fulfill({ json }), {
+    times: 1,
+  });
+  await visit(page, "queues");
+  await see(page, "Without mq3", "refuses the login: reload the page");
+});
+
 exactSteps("on a mesh", setting.console, "mq2");
 
 step("a broker that is gone is named in lists, searches and actions", async (page) => {

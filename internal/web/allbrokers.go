@@ -25,6 +25,7 @@ type callerKey struct{}
 // withCaller records the login that other brokers are to check. l is nil for a port without one.
 func withCaller(ctx context.Context, r *http.Request, l *logins) context.Context {
 	c := allbrokers.Caller{Authorization: r.Header.Get("Authorization"),
+		RefusedAt: strings.Fields(r.Header.Get(allbrokers.RefusedHeader)),
 		Encrypted: r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https")}
 	switch {
 	case c.Authorization != "":

@@ -52,16 +52,26 @@ export function apiUrl(path: string, params: object = {}, broker = ""): string {
 /** loginRefused is set when the opened broker has refused the login, until the page is reloaded. */
 export const loginRefused = state(false);
 const invalidLogin = "The login is no longer valid. Reload the page to log in again.";
-/** refusals has the other brokers that have refused the login, by their part of a URL. */
-const refusals = new Map<string, ApiError>();
+
+/** refusedAt has the HTTP addresses of the other brokers that have refused the login. */
+const refusedAt = new Set<string>();
+/** maxRefusals keeps the header with those addresses below the limits of common proxies. */
+const maxRefusals = 100;
+
+/** noteRefusal remembers the address in the reason why another broker could not be asked. */
+function noteRefusal(why: string) {
+  const address = /(https?:[!-~]+) refuses the login: /.exec(why)?.[1];
+  if (address && refusedAt.size < maxRefusals) refusedAt.add(address);
+}
 
 /** request never repeats a refused login, because each attempt is a warning in a broker's log. */
 async function request(url: string, init: RequestInit): Promise<Response> {
   const { pathname, searchParams } = new URL(url);
-  const at = /\/api\/v1\/at\/([^/]+)\//.exec(pathname)?.[1] ?? "";
-  const refusal = loginRefused.peek() ? new ApiError(invalidLogin, 401) : refusals.get(at);
-  if (refusal) throw refusal;
-  const response = await fetch(url, init).catch(() => {
+  const at = pathname.includes("/api/v1/at/");
+  if (loginRefused.peek()) throw new ApiError(invalidLogin, 401);
+  const headers = new Headers(init.headers);
+  if (refusedAt.size) headers.set("Hopwire-Refused", [...refusedAt].join(" "));
+  const response = await fetch(url, { ...init, headers }).catch(() => {
     const doubt = init.method === "POST" ? " It may still have received the request." : "";
     throw new ApiError(`The broker does not answer.${doubt}`, 0);
   });
@@ -74,9 +84,7 @@ async function request(url: string, init: RequestInit): Promise<Response> {
   // A proxy's error page is not a problem document.
   const problem: { detail?: string } = await response.json().catch(() => ({}));
   const { detail = `The answer was HTTP ${response.status}.` } = problem;
-  if (at && detail.includes(" refuses the login: ")) {
-    refusals.set(at, new ApiError(`${detail}; reload the page to try again`, response.status));
-  }
+  if (at) noteRefusal(detail);
   throw new ApiError(detail, response.status);
 }
 
@@ -90,7 +98,10 @@ export async function get<P extends Query>(
   signal: AbortSignal,
   broker = "",
 ): Promise<Answer<P>> {
-  return (await request(apiUrl(path, params, broker), { signal })).json();
+  const response = await request(apiUrl(path, params, broker), { signal });
+  const answer: Answer<P> & Partial<Coverage> = await response.json();
+  if (path.startsWith("all/")) for (const { why } of answer.unanswered ?? []) noteRefusal(why);
+  return answer;
 }
 
 function postJson(url: string, body: object, accept: string, signal?: AbortSignal) {

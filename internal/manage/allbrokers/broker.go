@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -146,6 +147,9 @@ func (b *broker) identify(ctx context.Context, timeout time.Duration,
 // roundTrip fails unless the response comes from this broker's API.
 func (b *broker) roundTrip(ctx context.Context, path string, body []byte, accept string,
 ) (*http.Response, error) {
+	if !b.isLocal && slices.Contains(b.caller.RefusedAt, b.base) {
+		return nil, b.errRefused(errors.New("reload the page to try again"))
+	}
 	r, err := b.newRequest(ctx, path, body, accept)
 	if err != nil {
 		return nil, err

@@ -68,7 +68,14 @@ type Caller struct {
 	NoLogin string
 	// Encrypted means that the request has come with TLS, perhaps to a proxy.
 	Encrypted bool
+	// RefusedAt has the addresses from RefusedHeader, which are not sent the login again.
+	RefusedAt []string
 }
+
+// RefusedHeader has the HTTP addresses of the brokers that have refused an operator's login,
+// separated by spaces. The console sends it, because each attempt of a page that polls would be a
+// warning in that broker's log, and may lock the operator's account.
+const RefusedHeader = "Hopwire-Refused"
 
 // Network is all brokers, as one operator may use them.
 type Network struct {

@@ -36,6 +36,25 @@ func announcing(t *testing.T, address string, peer *node) *node {
 
 const annIsAdmin = "ann: s3cret, admin\nvic: s3cret, viewer"
 
+func TestABrokerThatHasRefusedTheLoginIsNotAskedAgain(t *testing.T) {
+	t.Parallel()
+	file := writeFile(t, "")
+	a := guarded(t, "a", annIsAdmin, file)
+	b := guarded(t, "b", annIsAdmin, file, a)
+	c := guarded(t, "c", annIsAdmin, file, a) // it would accept the login, if it were asked
+	list(t, file, a.url, b.url, c.url)
+	a.await("/all/brokers", `"complete":true.*"a".*"b".*"c"`)
+	refusal := c.url + " refuses the login: reload the page"
+	for path, want := range map[string]string{"/all/brokers": `"b"`, "/at/c/overview": "403"} {
+		_, answer := a.call(path, "", allbrokers.RefusedHeader, "http://gone:1 "+c.url)
+		if !strings.Contains(answer, refusal) || !strings.Contains(answer, want) ||
+			strings.Contains(answer, b.url) {
+			t.Errorf("%s lacks %q or %s, or leaves b out: %s", path, refusal, want, answer)
+		}
+	}
+	a.expect("/all/brokers", "", http.StatusOK, `"complete":true`)
+}
+
 func TestEachBrokerChecksAndLogsTheOperatorsOwnLogin(t *testing.T) {
 	t.Parallel()
 	file := writeFile(t, "")
