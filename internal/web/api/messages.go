@@ -2,10 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
-	"encoding/json/jsontext"
-	jsonv2 "encoding/json/v2"
-	"io"
 	"net/http"
 	"reflect"
 	"strings"
@@ -69,24 +65,6 @@ func (s *service) addMessages() {
 	huma.Register(s.api, op, s.apply)
 	s.addSearch()
 	s.addContents()
-}
-
-// marshal encodes a response while it writes it, so that a long list needs no buffer of its size.
-// A page of messages is written in smaller pieces still, because one body can be large.
-func marshal(w io.Writer, value any) error {
-	page, isPage := value.(*operate.MessagePage)
-	if !isPage {
-		err := jsonv2.MarshalWrite(w, value, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
-		if err == nil {
-			_, err = io.WriteString(w, "\n")
-		}
-		return err
-	}
-	j := operate.NewJSONWriter(w)
-	page.WriteJSON(j)
-	j.Raw("\n")
-	_ = j.Flush() // the client may have gone
-	return nil
 }
 
 func (s *service) apply(ctx context.Context, r *applyRequest) (*huma.StreamResponse, error) {
