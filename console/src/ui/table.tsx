@@ -194,6 +194,8 @@ export function SearchField({ label, name = "search", placeholder, onEnter, onTy
           setText(value);
           onType?.(value);
           clearTimeout(timer.current);
+          // Applying the same text again would only undo a change of the page.
+          if (value === current) return;
           if (!onEnter || !value) timer.current = window.setTimeout(commit, 200, value);
         }}
       />
