@@ -28,8 +28,8 @@ func marshal(client io.Writer, value any) error {
 	return nil
 }
 
-// bestEffortWriter hides that a client has gone. Huma would answer that error with a second status
-// or a panic, and either is a warning in the log.
+// bestEffortWriter ignores write errors, which mean that the client has gone. After such an error,
+// Huma would set a second status or panic, and net/http would log a warning.
 type bestEffortWriter struct{ client io.Writer }
 
 func (w bestEffortWriter) Write(p []byte) (int, error) {
